@@ -82,14 +82,19 @@ ALL_LDFLAGS = -pie -Wl,-z,relro,-z,now $(if $(SAN),-fsanitize=$(SAN)) $(if $(COV
 # ---- modules: one archive for each directory, from every .c file except main.c and main_*.c ----
 archive   = $(B)/lib/lib$(subst /,-,$(1:lib/%=%)).a
 CORE     := agent/core $(addprefix agent/core/,fence group membership placement quorum replica site) lib/events
-DAEMON   := $(addprefix agent/,admin api daemon fence node peer site storage trace worker)
+DAEMON   := agent/daemon $(addprefix agent/daemon/,api fence node peer resource site storage trace)
+MANAGER  := agent/manager agent/manager/report
+DRIVERS  := $(addprefix agent/drivers/,bgp nfs ocf postgres postgres/admin)
+HELPERS  := $(addprefix agent/helpers/,admin channel etcd monitor site tcp worker)
 HB       := hb/loader hb/udp hb/wire
 DISK     := disk/fs disk/quorum disk/scsi
 CONFIG   := lib/config lib/config/resource
-TOOL     := cli/tool cli/application cli/simulate cli/archive
-MODULES  := $(addprefix lib/,collect net proc store util varlink) $(CONFIG) $(CORE) $(DAEMON) $(HB) $(DISK) $(TOOL) \
-            $(addprefix agent/,manager monitor proxy report resource resource/bgp resource/nfs resource/ocf resource/postgres resource/postgres/admin site/etcd site/proxy tcp) \
-            disk/volume fence/agents fence/run cli cli/compat cli/setup rest
+RESOURCE := lib/resource lib/resource/inspect
+CLI      := cli cli/commands cli/render cli/service
+TOOL     := cli/tool cli/service/node cli/simulate cli/archive
+MODULES  := $(addprefix lib/,collect ipc net proc proxy site startup status store util varlink) $(CONFIG) $(RESOURCE) \
+            $(CORE) $(DAEMON) $(MANAGER) $(DRIVERS) $(HELPERS) $(HB) $(DISK) disk/volume fence/agents fence/run \
+            $(CLI) $(TOOL) cli/compat cli/setup rest
 sources   = $(filter-out $(if $(NO_MODBUS),%modbus.c),$(wildcard $(1)))
 module_src = $(filter-out $(1)/main.c $(1)/main_%.c,$(call sources,$(1)/*.c))
 module_obj = $(patsubst %.c,$(B)/obj/%.o,$(call module_src,$(1)))
@@ -139,7 +144,7 @@ $(B)/obj/hb/bpf/object.o: $(B)/obj/hb/bpf/object.c hb/bpf/object.h
 $(B)/lib/libhb-loader.a: $(B)/obj/hb/bpf/object.o
 
 # Type information for the core state, which lets a daemon of a different build read that state in a
-# hot restart (agent/daemon/btf_migrate.h). The types must be those of the host, with its C library headers,
+# hot restart (lib/startup/btf_migrate.h). The types must be those of the host, with its C library headers,
 # which clang does not read when it targets BPF. But only the BPF back end emits BTF, so the source
 # is compiled to LLVM IR for the host first.
 $(B)/obj/agent/core.btf: agent/core/state.h packaging/declare-core-types | libraries
@@ -149,16 +154,16 @@ $(B)/obj/agent/core.btf: agent/core/state.h packaging/declare-core-types | libra
 	$(BPF_CC) -target bpf -g -Wno-override-module -x ir -c -o $@.o $@.bc && llvm-objcopy --dump-section .BTF=$@ $@.o /dev/null
 $(B)/obj/agent/core_layout.c: $(B)/obj/agent/core.btf
 	$(call say,GEN,$@)packaging/embed-file btf $< >$@
-$(B)/obj/agent/core_layout.o: $(B)/obj/agent/core_layout.c agent/daemon/btf_migrate.h
+$(B)/obj/agent/core_layout.o: $(B)/obj/agent/core_layout.c lib/startup/btf_migrate.h
 	$(call say,CC,$<)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
-$(B)/lib/libagent-daemon.a: $(B)/obj/agent/core_layout.o
+$(B)/lib/libstartup.a: $(B)/obj/agent/core_layout.o
 
 # The ABI hash of the messages between holdfastd and its worker process (include/ipc/worker.h).
 $(B)/obj/agent/work_form.c: lib/proc/helper.h $(addprefix include/,proc.h ipc/monitor.h ipc/worker.h event.h cluster.h)
 	$(call say,GEN,$@)mkdir -p $(@D); printf '#include "include/ipc/worker.h"\nchar work_form[] = "$(VERSION)-%s";\n' $$(cat $^ | cksum | cut -d' ' -f1) >$@
 $(B)/obj/agent/work_form.o: $(B)/obj/agent/work_form.c include/ipc/worker.h | libraries
 	$(call say,CC,$<)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
-$(B)/lib/libagent-daemon.a: $(B)/obj/agent/work_form.o
+$(B)/lib/libipc.a: $(B)/obj/agent/work_form.o
 
 # ---- programs ----
 PROGRAMS := $(addprefix $(B)/bin/,holdfastd holdfast \
@@ -171,39 +176,39 @@ all: $(PROGRAMS) ##! build the programs (default), into build/bin
 
 link      = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $(filter %.o,$^) \
             -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(PKG_LIBS) $(1)
-$(B)/bin/holdfastd: $(B)/obj/agent/daemon/main.o $(call lib,$(DAEMON) agent/report lib/store $(CONFIG) lib/proc agent/resource agent/tcp agent/resource/postgres agent/monitor fence/run agent/site/proxy agent/proxy lib/varlink lib/net $(HB) $(CORE) lib/util) | $(B)/bin/holdfast-work $(B)/bin/holdfast-once
+$(B)/bin/holdfastd: $(B)/obj/agent/daemon/main.o $(call lib,$(DAEMON) $(addprefix lib/,ipc net proc resource site startup status store util varlink) $(CONFIG) fence/run $(HB) $(CORE)) | $(B)/bin/holdfast-work $(B)/bin/holdfast-once
 	$(call link,$(EXPAT_LIBS))
-$(B)/bin/holdfast-once: $(B)/obj/agent/admin/main.o $(call lib,$(DAEMON) lib/store $(CONFIG) fence/run agent/resource agent/tcp lib/proc lib/varlink lib/net $(HB) $(CORE) lib/util)
+$(B)/bin/holdfast-once: $(B)/obj/agent/helpers/admin/main.o $(call lib,agent/helpers/admin $(addprefix lib/,ipc net proc resource startup store util varlink) $(CONFIG) fence/run $(HB) $(CORE))
 	$(call link,$(EXPAT_LIBS))
-$(B)/bin/holdfast-work: $(B)/obj/agent/worker/main.o $(call lib,$(DAEMON) agent/monitor $(CONFIG) agent/resource agent/tcp lib/proc lib/net lib/varlink $(CORE) lib/util)
+$(B)/bin/holdfast-work: $(B)/obj/agent/helpers/worker/main.o $(call lib,agent/helpers/worker agent/helpers/monitor $(addprefix lib/,ipc net proc util varlink) $(CONFIG) $(RESOURCE) $(CORE))
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS))
-$(B)/bin/holdfast-manager: $(B)/obj/agent/manager/main.o $(call lib,agent/manager agent/report hb/wire lib/collect lib/store $(CONFIG) lib/proc lib/net agent/site/proxy agent/proxy lib/varlink $(CORE) lib/util)
+$(B)/bin/holdfast-manager: $(B)/obj/agent/manager/main.o $(call lib,$(MANAGER) $(addprefix lib/,collect net proc site status store util varlink) $(CONFIG) hb/wire $(CORE))
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle) $(EXPAT_LIBS))
 PACEMAKER_TOOLS := attrd_updater cibadmin crm_attribute crm_master crm_mon crm_node crm_resource pacemakerd
-$(B)/bin/holdfast-ocf: $(B)/obj/agent/resource/ocf/main.o $(call lib,agent/resource/ocf lib/varlink lib/proc lib/util)
+$(B)/bin/holdfast-ocf: $(B)/obj/agent/drivers/ocf/main.o $(call lib,agent/drivers/ocf lib/varlink lib/proc lib/util)
 	$(Q)mkdir -p $(@D)/pacemaker; for tool in $(PACEMAKER_TOOLS); do ln -sfn ../$(@F) $(@D)/pacemaker/$$tool; done
 	$(call own_link,$(call pkg,--libs libsystemd jansson))
-$(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) hb/wire lib/collect lib/store $(CONFIG) agent/resource agent/tcp fence/run lib/proc lib/net lib/varlink $(CORE) lib/util)
+$(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) $(addprefix lib/,collect net proc store util varlink) $(CONFIG) $(RESOURCE) fence/run hb/wire $(CORE))
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle) $(EXPAT_LIBS) $(ZLIB_LIBS))
 $(B)/bin/holdfast-import: cli/import/holdfast-import # loads its modules from its own directory
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
-$(B)/bin/holdfast-setup: $(B)/obj/cli/setup/main.o $(call lib,cli/setup agent/proxy lib/varlink $(CONFIG) fence/run lib/proc lib/net $(HB) $(CORE) lib/util)
+$(B)/bin/holdfast-setup: $(B)/obj/cli/setup/main.o $(call lib,cli/setup lib/proxy lib/varlink $(CONFIG) fence/run lib/proc lib/net $(HB) $(CORE) lib/util)
 	$(call own_link,$(PKG_LIBS) $(TLS_LIBS) $(EXPAT_LIBS))
-$(B)/bin/holdfast-channel: $(B)/obj/agent/proxy/main.o $(call lib,agent/proxy lib/varlink lib/util)
+$(B)/bin/holdfast-channel: $(B)/obj/agent/helpers/channel/main.o $(call lib,agent/helpers/channel lib/ipc lib/proxy lib/varlink lib/util)
 	$(call link,$(TLS_LIBS))
-$(B)/bin/holdfast-tcp: $(B)/obj/agent/tcp/main.o $(call lib,agent/tcp lib/varlink lib/util)
+$(B)/bin/holdfast-tcp: $(B)/obj/agent/helpers/tcp/main.o $(call lib,agent/helpers/tcp lib/net lib/varlink lib/util)
 	$(call own_link)
-$(B)/bin/holdfast-site: $(B)/obj/agent/site/proxy/main.o $(call lib,agent/site/proxy agent/proxy lib/varlink lib/util)
+$(B)/bin/holdfast-site: $(B)/obj/agent/helpers/site/main.o $(call lib,agent/helpers/site lib/proxy lib/site lib/varlink lib/util)
 	$(call link,$(TLS_LIBS))
-$(B)/bin/holdfast-etcd: $(B)/obj/agent/site/etcd/main.o $(call lib,agent/site/etcd agent/proxy lib/varlink lib/util)
+$(B)/bin/holdfast-etcd: $(B)/obj/agent/helpers/etcd/main.o $(call lib,agent/helpers/etcd lib/proxy lib/varlink lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd jansson nettle) $(CURL_LIBS))
-$(B)/bin/holdfast-bgp: $(B)/obj/agent/resource/bgp/main.o $(call lib,agent/resource/bgp hb/loader lib/net lib/proc lib/util)
+$(B)/bin/holdfast-bgp: $(B)/obj/agent/drivers/bgp/main.o $(call lib,agent/drivers/bgp hb/loader lib/net lib/proc lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 jansson))
-$(B)/bin/holdfast-https: $(B)/obj/agent/monitor/main_https.o $(call lib,lib/util)
+$(B)/bin/holdfast-https: $(B)/obj/agent/helpers/monitor/main_https.o $(call lib,lib/util)
 	$(call own_link,$(CURL_LIBS))
-$(B)/bin/holdfast: $(B)/obj/cli/main.o $(call lib,cli lib/varlink $(HB) $(CORE) lib/util)
+$(B)/bin/holdfast: $(B)/obj/cli/main.o $(call lib,$(CLI) lib/varlink $(HB) $(CORE) lib/util)
 	$(call link)
-$(B)/bin/holdfast-compat: $(B)/obj/cli/compat/main.o $(call lib,cli/compat cli lib/varlink $(HB) $(CORE) lib/util)
+$(B)/bin/holdfast-compat: $(B)/obj/cli/compat/main.o $(call lib,cli/compat $(CLI) lib/varlink $(HB) $(CORE) lib/util)
 	$(call link)
 # Programs other than the daemon link only the libraries that they use. This matters for fence
 # agents, which are started once for each action.
@@ -211,11 +216,11 @@ own_link = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -
             -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(1)
 $(B)/bin/holdfast-rest: $(B)/obj/rest/main.o $(call lib,rest lib/config lib/varlink lib/proc lib/events lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libconfig jansson) $(REST_LIBS))
-$(B)/bin/holdfast-replication-%: agent/resource/ocf/holdfast-replication-%
+$(B)/bin/holdfast-replication-%: agent/drivers/ocf/holdfast-replication-%
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
-$(B)/bin/holdfast-hook-%: agent/resource/ocf/holdfast-hook-%
+$(B)/bin/holdfast-hook-%: agent/drivers/ocf/holdfast-hook-%
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
-$(B)/bin/holdfast-connections: agent/resource/holdfast-connections
+$(B)/bin/holdfast-connections: agent/drivers/holdfast-connections
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
 $(B)/bin/holdfast-shutdown: packaging/holdfast-shutdown
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
@@ -225,9 +230,9 @@ $(B)/bin/holdfast-disk: $(B)/obj/disk/main.o $(call lib,$(DISK) lib/store lib/pr
 	$(call own_link,$(DISK_LIBS) $(call pkg,--libs jansson libconfig))
 $(B)/bin/holdfast-volume: $(B)/obj/disk/volume/main.o $(call lib,disk/volume lib/proc lib/util)
 	$(call own_link,$(call pkg,--libs libnl-3.0))
-$(B)/bin/holdfast-postgres: $(B)/obj/agent/resource/postgres/main.o $(call lib,agent/resource/postgres/admin agent/resource/postgres lib/varlink lib/proc lib/util)
+$(B)/bin/holdfast-postgres: $(B)/obj/agent/drivers/postgres/main.o $(call lib,agent/drivers/postgres/admin agent/drivers/postgres lib/ipc lib/varlink lib/proc lib/util)
 	$(call own_link,$(PQ_LIBS) $(call pkg,--libs jansson))
-$(B)/bin/holdfast-nfs: $(B)/obj/agent/resource/nfs/main.o $(B)/obj/lib/config/resource/nfs_export.o $(call lib,agent/resource/nfs lib/proc lib/util)
+$(B)/bin/holdfast-nfs: $(B)/obj/agent/drivers/nfs/main.o $(B)/obj/lib/config/resource/nfs_export.o $(call lib,agent/drivers/nfs lib/proc lib/util)
 	$(call own_link)
 $(B)/bin/holdfast-drbd: $(B)/obj/disk/volume/main_drbd.o $(call lib,disk/volume lib/proc lib/util)
 	$(call own_link)
@@ -245,7 +250,7 @@ $(B)/bin/fence_holdfast_scsi: $(B)/obj/fence/agents/main_scsi.o $(call lib,fence
 	$(call own_link,-lsgutils2)
 $(B)/bin/fence_holdfast_script: $(B)/obj/fence/agents/main_script.o $(call lib,fence/agents lib/proc lib/util)
 	$(call own_link)
-$(B)/bin/holdfast-sim: $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/*.c) agent/resource/postgres/primary.c) $(call lib,$(HB) $(CORE) lib/util)
+$(B)/bin/holdfast-sim: $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/*.c) agent/drivers/postgres/primary.c) $(call lib,$(HB) $(CORE) lib/util)
 	$(call link)
 
 # ---- tests ----

@@ -4,8 +4,8 @@
  * manual page is checked against it. Commands with the same first word must be adjacent, and that
  * word must be listed in a section of help.c. The help wraps long texts itself.
  */
-#include "cli/change.h"
-#include "cli/config.h"
+#include "cli/commands/change.h"
+#include "cli/commands/config.h"
 #include "cli/tool.h"
 
 /* clang-format off */

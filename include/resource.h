@@ -7,9 +7,9 @@
  * markers, and reports the results.
  *
  * Each resource type (include/resource_type.h) has a driver in its own file and an entry in
- * agent/resource/drivers.c. Its struct resource_driver defines how a resource is started, stopped
+ * lib/resource/drivers.c. Its struct resource_driver defines how a resource is started, stopped
  * and probed. Code that waits for programs is not part of holdfastd, and is kept in
- * agent/resource/inspect.c and agent/resource/health_checks.c.
+ * lib/resource/inspect/inspect.c and agent/helpers/monitor/resource_checks.c.
  *
  * A resource has two identifiers. Its "index" is its position in the configuration, and may change
  * on a reload. Its "number" stays the same across reloads.
@@ -89,7 +89,7 @@ struct env_builder;
 
 /* The arguments of a call to a driver. */
 struct resource_command {
-	/* handle that the driver passes to the functions in agent/resource/driver.h */
+	/* handle that the driver passes to the functions in lib/resource/driver.h */
 	struct resources *resources;
 	const struct resource_config *config;
 	void *priv;	    /* the driver's part of the configuration */
@@ -191,7 +191,7 @@ struct resource_driver {
 	 */
 	bool (*watches_processes)(const struct resource_config *resource);
 	/*
-	 * Adds options (agent/resource/footprint.h) that describe how the running resource is
+	 * Adds options (lib/resource/footprint.h) that describe how the running resource is
 	 * visible in the kernel, for example as a mount or a process. The options are used to
 	 * verify that a start or stop has taken effect (G33 to G35). `state` is the per-type state
 	 * while the driver is reporting a result, and NULL otherwise. Drivers that query the kernel
@@ -224,7 +224,7 @@ struct resource_driver {
 
 /*
  * How a running resource is monitored. These functions run in a process that may block
- * (agent/monitor/resource.c).
+ * (agent/helpers/monitor/resource.c).
  */
 struct resource_monitor_ops {
 	/*
@@ -306,7 +306,7 @@ struct resource_context {
 	 */
 	int (*get_lease_filter)(char ret_path[static PATH_MAX], char errmsg[static EVENT_TEXT_SIZE],
 				void *userdata);
-	/* The functions of agent/resource/confine.h, which run in the process of a job. */
+	/* The functions of lib/resource/confine.h, which run in the process of a job. */
 	const char *(*confine)(const char *filter);
 	int (*check_isolation)(int argc, char **argv);
 	/*

@@ -5,7 +5,7 @@
 /*
  * State of other sites and of the volumes that are replicated to them (docs/design/volumes.md,
  * rules Y). holdfastd receives and acts on this state, and the manager displays it. The functions
- * do no I/O, and are implemented in agent/report/site_common.c.
+ * do no I/O, and are implemented in lib/site/site_common.c.
  */
 
 #include "include/config.h"

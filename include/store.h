@@ -121,7 +121,7 @@ struct event_record {
 	uint64_t local_incarnation;
 	/*
 	 * The names of the objects that the event refers to, saved because indexes change with the
-	 * configuration (agent/report/event_names.h).
+	 * configuration (lib/status/event_names.h).
 	 */
 	uint8_t names[EVENT_NAMES_BYTES];
 };

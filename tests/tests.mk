@@ -49,7 +49,7 @@ state-schema: $(B)/test/test_btf_migrate ## record additions to the core state i
 COMPAT_TESTS := $(B)/test/compat_formats $(B)/test/compat_tables
 $(B)/test/compat_formats: $(B)/obj/tests/compat/formats.o $(FORMAT_LIBS)
 	$(call link,$(EXPAT_LIBS))
-$(B)/test/compat_tables: $(B)/obj/tests/compat/tables.o $(call lib,cli rest $(HB)) $(FORMAT_LIBS)
+$(B)/test/compat_tables: $(B)/obj/tests/compat/tables.o $(call lib,$(CLI) rest $(HB)) $(FORMAT_LIBS)
 	$(call link,$(EXPAT_LIBS))
 check-compat: $(PROGRAMS) $(COMPAT_TESTS) ## the compatibility snapshots, and a rolling upgrade and rollback (root)
 	$(needs) check
@@ -65,7 +65,7 @@ check-rhel9 check-arm64 check-big-endian: check-%:
 	+$(Q)tests/portability/run $(subst big-endian,s390x,$*) $(TESTS)
 .PHONY: check-compat compat-snapshot check-rhel9 check-arm64 check-big-endian
 
-$(B)/test/ocf-sim: $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/ocf/*.c)) $(call lib,agent/resource/ocf lib/varlink lib/util)
+$(B)/test/ocf-sim: $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/ocf/*.c)) $(call lib,agent/drivers/ocf lib/varlink lib/util)
 	$(call own_link,$(call pkg,--libs jansson))
 check-sim: $(B)/bin/holdfast-sim $(B)/test/ocf-sim ## cluster simulation and its mutants
 	$(needs) check

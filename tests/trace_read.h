@@ -3,7 +3,7 @@
 #define HF_TEST_TRACE_READ_H
 
 /* Reads traces, for replay. docs/design/trace.md describes the format. */
-#include "agent/trace/format.h"
+#include "agent/daemon/trace/format.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -91,7 +91,7 @@ void index_map_build(const struct core_config *old, const struct core_config *cf
 /*
  * Returns whether `cfg` removes a resource that is still running, or changes its kind. Such a
  * resource could no longer be stopped. A resource whose stop has already failed does not count: it
- * is dropped with the administrator's consent (agent/api/config_txn.c).
+ * is dropped with the administrator's consent (agent/daemon/api/config_txn.c).
  */
 static bool would_drop_running_resource(const struct core *old, const struct core_config *cfg)
 {

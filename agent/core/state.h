@@ -1225,7 +1225,7 @@ struct core_fencing_state {
 
 /*
  * The complete state of one node. In a hot restart, each field is carried over by its name and path
- * (agent/daemon/btf_migrate.h).
+ * (lib/startup/btf_migrate.h).
  */
 struct core {
 	struct core_config cfg;

@@ -5,29 +5,29 @@
 /*
  * The state of holdfastd, and the functions that its source files share. agent/daemon/startup.c
  * builds the state. agent/daemon/loop.c feeds events to the core state machine and executes the
- * resulting actions. agent/daemon/resource_ops.c connects the resource drivers,
- * agent/daemon/event_log.c logs events, and agent/api/ serves clients.
+ * resulting actions. agent/daemon/resource/resource_ops.c connects the resource drivers,
+ * agent/daemon/event_log.c logs events, and agent/daemon/api/ serves clients.
  */
 
-#include "agent/api/methods.h"
+#include "agent/daemon/api/methods.h"
 #include "agent/daemon/context.h"
-#include "agent/daemon/hot_restart.h"
-#include "agent/daemon/load_files.h"
-#include "agent/node/bpf.h"
+#include "lib/startup/hot_restart.h"
+#include "lib/startup/load_files.h"
+#include "agent/daemon/node/bpf.h"
 #include "include/resource.h"
 #include "include/ipc/monitor.h"
-#include "agent/node/network.h"
-#include "agent/node/prereq.h"
-#include "agent/node/port_conflict.h"
-#include "agent/node/tcp_client.h"
+#include "agent/daemon/node/network.h"
+#include "agent/daemon/node/prereq.h"
+#include "agent/daemon/node/port_conflict.h"
+#include "agent/daemon/node/tcp_client.h"
 #include "agent/daemon/event_queue.h"
 #include "agent/daemon/event_log.h"
-#include "agent/daemon/role_notify.h"
-#include "agent/daemon/recovery_hook.h"
-#include "agent/fence/power.h"
-#include "agent/fence/watchdog.h"
+#include "agent/daemon/resource/role_notify.h"
+#include "agent/daemon/resource/recovery_hook.h"
+#include "agent/daemon/fence/power.h"
+#include "agent/daemon/fence/watchdog.h"
 #include "agent/daemon/drop_log.h"
-#include "agent/trace/trace.h"
+#include "agent/daemon/trace/trace.h"
 #include "include/varlink.h"
 #include "include/hb.h"
 #include "include/net.h"
@@ -176,7 +176,7 @@ bool reload_apply_if_due(struct agent *agent, ha_time now);
  */
 void reload_collect_warnings(struct agent *agent, bool log);
 
-/* agent/daemon/resource_ops.c */
+/* agent/daemon/resource/resource_ops.c */
 int resource_ops_init(struct agent *agent);
 /*
  * Enables the built-in health check of each online resource, and disables the checks of all other

@@ -5,7 +5,7 @@
  */
 #include "agent/daemon/event_log.h"
 
-#include "agent/report/event_names.h"
+#include "lib/status/event_names.h"
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
 #include "lib/util/quote.h"
@@ -156,7 +156,7 @@ void event_log_housekeeping(struct event_log *r)
 	detect_wall_clock_step(r);
 }
 
-/* ---- storage callbacks for agent/peer/event_sync.c ---- */
+/* ---- storage callbacks for agent/daemon/peer/event_sync.c ---- */
 
 static uint64_t get_newest_event_number(void *userdata, uint8_t origin)
 {

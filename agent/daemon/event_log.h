@@ -6,8 +6,8 @@
 
 #include "agent/daemon/context.h"
 #include "lib/util/notify.h"
-#include "agent/peer/event_filter.h"
-#include "agent/peer/event_sync.h"
+#include "agent/daemon/peer/event_filter.h"
+#include "agent/daemon/peer/event_sync.h"
 #include "include/store.h"
 #include "include/hb.h"
 

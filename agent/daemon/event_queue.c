@@ -2,7 +2,7 @@
 /* A queue of input events that the core has not processed yet. */
 #include "agent/daemon/event_queue.h"
 
-#include "agent/trace/trace.h"
+#include "agent/daemon/trace/trace.h"
 #include "include/ipc/monitor.h"
 
 #include <assert.h>

@@ -9,13 +9,13 @@
 #include "agent/daemon/modules.h"
 
 #include "agent/daemon/agent.h"
-#include "agent/api/config_txn.h"
-#include "agent/fence/fence.h"
-#include "agent/peer/arbiter_ping.h"
-#include "agent/peer/proxy_client.h"
-#include "agent/storage/qdisk_client.h"
-#include "agent/site/etcd_client.h"
-#include "agent/site/site_client.h"
+#include "agent/daemon/api/config_txn.h"
+#include "agent/daemon/fence/fence.h"
+#include "agent/daemon/peer/arbiter_ping.h"
+#include "agent/daemon/peer/proxy_client.h"
+#include "agent/daemon/storage/qdisk_client.h"
+#include "agent/daemon/site/etcd_client.h"
+#include "agent/daemon/site/site_client.h"
 
 /* Any operation may be NULL. agent/daemon/modules.h describes when each is called. */
 struct module_ops {

@@ -5,9 +5,9 @@
  */
 #include "agent/daemon/orphans.h"
 
-#include "agent/daemon/load_files.h"
-#include "agent/node/bpf.h"
-#include "agent/daemon/hot_restart.h"
+#include "lib/startup/load_files.h"
+#include "agent/daemon/node/bpf.h"
+#include "lib/startup/hot_restart.h"
 
 #include "lib/util/log.h"
 

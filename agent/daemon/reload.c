@@ -5,12 +5,12 @@
  * interrupted, although resource indexes may change.
  */
 #include "agent/daemon/agent.h"
-#include "agent/api/config_txn.h"
+#include "agent/daemon/api/config_txn.h"
 
 #include "agent/daemon/worker_client.h"
 #include "agent/daemon/modules.h"
-#include "agent/daemon/hot_restart.h"
-#include "agent/daemon/recovery_hook.h"
+#include "lib/startup/hot_restart.h"
+#include "agent/daemon/resource/recovery_hook.h"
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
 

@@ -1,16 +1,17 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Reports the result of a command to its client, after the core has replied (agent/api/command.c).
- * This file changes no state. The entry point is handle_command_result(), near the end. If the
- * command was rejected, the reply says why, and what to do next (part 1,
- * fail_with_rejection_reason()). For an accepted command, the reply says whether the command is
- * done, has failed or is still running (part 2, command_evaluate_progress()). The progress is
- * evaluated once, or until completion if the client waits.
+ * Reports the result of a command to its client, after the core has replied
+ * (agent/daemon/api/command.c). This file changes no state. The entry point is
+ * handle_command_result(), near the end. If the command was rejected, the reply says why, and what
+ * to do next (part 1, fail_with_rejection_reason()). For an accepted command, the reply says
+ * whether the command is done, has failed or is still running (part 2,
+ * command_evaluate_progress()). The progress is evaluated once, or until completion if the client
+ * waits.
  */
 #include "agent/manager/command_result.h"
 
 #include "include/resource_type.h"
-#include "agent/report/command.h"
+#include "lib/status/command.h"
 #include "lib/util/parse.h"
 
 #include <stdio.h>

@@ -2,8 +2,8 @@
 /* The method GetEvents: returns the events stored on this node, and optionally follows new ones. */
 #include "agent/manager/request.h"
 
-#include "agent/report/event_names.h"
-#include "agent/report/event_summary.h"
+#include "lib/status/event_names.h"
+#include "agent/manager/report/event_summary.h"
 
 #define LIMIT_DEFAULT 1000
 #define LIMIT_MAX     4000 /* maximum events per reply; a client gets more with `since` */

@@ -2,8 +2,8 @@
 /* The methods Explain and GetFailovers, which build timelines from the events of all nodes. */
 #include "agent/manager/request.h"
 
-#include "agent/report/timeline.h"
-#include "agent/report/event_names.h"
+#include "agent/manager/report/timeline.h"
+#include "lib/status/event_names.h"
 #include "lib/util/clock.h"
 #include "lib/util/parse.h"
 

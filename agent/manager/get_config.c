@@ -5,7 +5,7 @@
  */
 #include "agent/manager/request.h"
 
-#include "agent/report/object_types.h"
+#include "lib/status/object_types.h"
 
 #include <stdio.h>
 #include <string.h>

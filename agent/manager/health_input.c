@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Collects the input of the health evaluation (agent/report/health.h) from the core and the status
- * snapshot.
+ * Collects the input of the health evaluation (agent/manager/report/health.h) from the core and the
+ * status snapshot.
  */
 #include "agent/manager/request.h"
 
 #include "include/fence_agents.h"
 #include "include/resource_type.h"
-#include "agent/report/command.h"
+#include "lib/status/command.h"
 #include "lib/util/clock.h"
 #include "lib/util/echo.h"
 

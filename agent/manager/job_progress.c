@@ -198,7 +198,7 @@ static void run_next_volume_maintenance(struct request_context *req)
 
 /*
  * Runs one cycle of low-priority background work. holdfastd starts a cycle when there may be work
- * (agent/api/methods.c). A cycle can safely be interrupted at any point.
+ * (agent/daemon/api/methods.c). A cycle can safely be interrupted at any point.
  */
 json_t *handle_periodic_cycle(struct request_context *req)
 {

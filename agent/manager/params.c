@@ -2,7 +2,7 @@
 /* Reads the parameters of a request. An invalid one fails the request. */
 #include "agent/manager/request.h"
 
-#include "agent/report/object_types.h"
+#include "lib/status/object_types.h"
 
 const json_t *param_get(const struct request_context *req, const char *name)
 {

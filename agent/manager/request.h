@@ -13,8 +13,8 @@
 #include "include/ipc/manager.h"
 #include "include/status.h"
 #include "include/store.h"
-#include "agent/report/status_common.h"
-#include "agent/report/health.h"
+#include "lib/status/status_common.h"
+#include "agent/manager/report/health.h"
 
 struct request_context {
 	struct manager_request;

@@ -9,7 +9,7 @@
 #include "agent/manager/request.h"
 
 #include "include/resource_type.h"
-#include "agent/report/command.h"
+#include "lib/status/command.h"
 #include "lib/util/clock.h"
 
 #include <errno.h>

@@ -2,7 +2,7 @@
 /*
  * Adds other sites to the configuration, removes them, and shows their status
  * (docs/design/volumes.md, Y1). The steps that need the cluster key or the other site are in
- * agent/site/pair_methods.c.
+ * agent/daemon/site/pair_methods.c.
  */
 #include "agent/manager/config_job.h"
 

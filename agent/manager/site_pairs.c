@@ -2,11 +2,11 @@
 /*
  * Site replication: a pair of volumes, one at each site, of which one is the source
  * (docs/design/volumes.md, Y3 to Y9). This file has the administrator's commands, the jobs that
- * holdfastd starts in response to the other site (agent/site/pair_*.c), and the status.
+ * holdfastd starts in response to the other site (agent/daemon/site/pair_*.c), and the status.
  */
 #include "agent/manager/config_job.h"
 
-#include "agent/report/command.h"
+#include "lib/status/command.h"
 #include "lib/util/clock.h"
 #include "lib/util/parse.h"
 

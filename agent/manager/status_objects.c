@@ -7,7 +7,7 @@
 
 #include "include/config_values.h"
 #include "include/resource_type.h"
-#include "agent/report/command.h"
+#include "lib/status/command.h"
 #include "lib/util/mac.h"
 
 #include <string.h>

@@ -5,7 +5,7 @@
  */
 #include "cli/call.h"
 #include "cli/compat/compat.h"
-#include "cli/render.h"
+#include "cli/render/render.h"
 #include "cli/text.h"
 
 #include <string.h>

@@ -3,7 +3,7 @@
  * `holdfast join` connects to the machine that runs `holdfast setup` (the "first machine") and
  * serves its requests: describe this machine, test the links, write the files, start the daemon.
  */
-#include "agent/proxy/internal.h"
+#include "lib/proxy/proxy.h"
 #include "cli/setup/internal.h"
 
 #include "include/config.h"

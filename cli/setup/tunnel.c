@@ -5,7 +5,7 @@
  * derive from the join code. The process is started with exec() so that its memory never holds
  * other secrets, such as the cluster key.
  */
-#include "agent/proxy/internal.h"
+#include "lib/proxy/proxy.h"
 #include "cli/setup/internal.h"
 #include "lib/util/digest.h"
 #include "lib/util/file.h"

@@ -75,7 +75,7 @@ int edit_add_group_main(int argc, char **argv);
 int service_plan_main(int argc, char **argv);
 /*
  * The subcommand `unit` reads the parameters of the method UnitStep, and prints its output
- * (cli/application/step.c).
+ * (cli/service/node/step.c).
  */
 int unit_step_main(int argc, char **argv);
 /*

@@ -799,7 +799,7 @@ int fence_level_run_task(const struct fence_task *task)
 
 /* ---- command line ---- */
 
-/* Positions of the arguments that agent/fence/job.c passes. */
+/* Positions of the arguments that agent/daemon/fence/job.c passes. */
 enum { CONFIG = 2, SELF = 4, TARGET, LEVEL, OPERATION, ARGUMENTS };
 
 static int log_if_not_found(const char *what, const char *name, int index)

@@ -3,7 +3,7 @@
 #define HF_IPC_DISK_H
 
 /*
- * The interface between the disk driver (agent/resource/disk.c) and holdfast-disk, which mounts the
+ * The interface between the disk driver (lib/resource/disk.c) and holdfast-disk, which mounts the
  * file systems.
  */
 

@@ -3,7 +3,7 @@
 #define HF_IPC_NFS_H
 
 /*
- * The interface between the nfs driver (agent/resource/nfs.c) and holdfast-nfs, which controls the
+ * The interface between the nfs driver (lib/resource/nfs.c) and holdfast-nfs, which controls the
  * kernel's NFS server. The program reports with the exit statuses and the reason prefix of
  * include/ipc/disk.h.
  */

@@ -132,7 +132,7 @@ struct postgres_report {
 };
 
 /*
- * Implemented in agent/resource/postgres/protocol.c. The encoders return a new object, or NULL if
+ * Implemented in lib/ipc/postgres.c. The encoders return a new object, or NULL if
  * memory is short. The decoders return -EINVAL for an invalid message.
  */
 json_t *postgres_directive_to_json(const struct postgres_directive *d);

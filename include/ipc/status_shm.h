@@ -5,9 +5,9 @@
 /*
  * The status snapshot: the state of holdfastd outside its core, in shared memory that the manager
  * reads (docs/design/manager.md). holdfastd updates it before each request
- * (agent/api/status_shm.c), and the request's process copies it (agent/manager/state_copy.c). It
- * contains no pointers. Each array is valid only up to the number of configured objects or its n_*
- * field; the unused part takes no physical memory.
+ * (agent/daemon/api/status_shm.c), and the request's process copies it
+ * (agent/manager/state_copy.c). It contains no pointers. Each array is valid only up to the number
+ * of configured objects or its n_* field; the unused part takes no physical memory.
  */
 
 #include "include/varlink.h"

@@ -3,7 +3,7 @@
 #define HF_IPC_VOLUME_H
 
 /*
- * The interface between holdfastd, the volume driver (agent/resource/volume.c) and
+ * The interface between holdfastd, the volume driver (lib/resource/volume.c) and
  * `holdfast-volume`, for the replicated volumes of one node (docs/design/volumes.md). The core
  * makes the decisions, and holdfast-volume does everything that may hang.
  */

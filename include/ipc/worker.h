@@ -34,7 +34,7 @@
  *   fetch SOCKET NODE HASH
  *       Fetches a text from NODE, and replies with it if it is valid.
  *   fence DIRECTORY
- *       Writes the text to DIRECTORY/fence-verification (agent/fence/ledger.h).
+ *       Writes the text to DIRECTORY/fence-verification (agent/daemon/fence/ledger.h).
  *   restart FILE RUN_DIRECTORY
  *       Fails with the reason if the node would not rejoin after a restart (P10).
  *   missing

@@ -8,7 +8,7 @@
 #include "tests/unit/monitor_fixture.h"
 
 #include "include/resource.h"
-#include "agent/resource/ocf.h"
+#include "lib/resource/ocf.h"
 
 #define INTERVAL_S	  6
 #define CPU_LIMIT_PERCENT 10.0 /* percent of a core */
@@ -41,7 +41,7 @@ static enum resource_probe_result run_fake_check(const struct resource_config *r
 
 static const struct resource_type fake_type = {.name = "toy", .has_monitor = true};
 
-/* Replaces the function of the same name in agent/resource/health_checks.c. */
+/* Replaces the function of the same name in agent/helpers/monitor/resource_checks.c. */
 const struct resource_monitor_ops *resource_get_monitor_ops(const struct resource_type *)
 {
 	static const struct resource_monitor_ops watcher = {.list_checks = list_fake_checks,

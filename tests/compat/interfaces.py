@@ -23,7 +23,7 @@ def table(name):
 
 def problem_codes():
     """Returns (code, object type, usual severity) for each kind of problem."""
-    text = Path(TOP, 'agent/report/health_codes.h').read_text()
+    text = Path(TOP, 'agent/manager/report/health_codes.h').read_text()
     found = re.findall(r'(?m)^PROBLEM\(\w+, "([a-z-]+)", "(\w+)", (\w+)', text)
     assert len(found) == text.count('\nPROBLEM('), 'unknown syntax'
     return [(c, t, s.replace('HEALTHY', 'info').replace('_', '-').lower()) for c, t, s in found]

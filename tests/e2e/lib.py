@@ -39,7 +39,7 @@ PORT = 7777
 VIP = '10.90.0.200'
 VIP6 = 'fd90::200'
 EXIT_HOT_RESTART = 79
-# The offset of the lock flag in the file `memory`; see the header in agent/daemon/hot_restart.c.
+# The offset of the lock flag in the file `memory`; see the header in lib/startup/hot_restart.c.
 STATE_LOCK_OFFSET = 113
 SETTLE_TIME = 0.5  # The observation time, in seconds, for tests that assert that nothing happens.
 WAIT_TIMEOUT = 60  # seconds; the generous default timeout of wait()

@@ -210,7 +210,7 @@ def start_drbd_fence_handler(c, node, peer):
             f'PATH={tools}:{BIN}:{os.environ["PATH"]}',
             'DRBD_RESOURCE=r0',
             f'DRBD_PEER={peer}',
-            f'{TOP}/agent/resource/holdfast-fence-peer',
+            f'{TOP}/agent/drivers/holdfast-fence-peer',
             '--socket',
             c.socket(node),
         ],

@@ -730,7 +730,7 @@ def test_mariadb_option_file(tmp_path, options, arguments, accepted):
         'env',
         f'OCF_RESKEY_config={tmp_path}/my.cnf',
         f'OCF_RESKEY_additional_parameters={arguments}',
-        str(Path(__file__).parents[2] / 'agent/resource/ocf/holdfast-hook-mariadb'),
+        str(Path(__file__).parents[2] / 'agent/drivers/ocf/holdfast-hook-mariadb'),
         'before-start',
         check=False,
     )
@@ -758,7 +758,7 @@ def test_mariadb_position(tmp_path, applied, logged, history, expected):
         f'history: {history}"\n'
     )
     client.chmod(0o755)
-    script = Path(__file__).parents[2] / 'agent/resource/ocf/holdfast-replication-mariadb'
+    script = Path(__file__).parents[2] / 'agent/drivers/ocf/holdfast-replication-mariadb'
     words = sh('env', f'OCF_RESKEY_client_binary={client}', str(script)).stdout.split()
     assert sorted(w[9:] for w in words if w.startswith('position=')) == expected.split()
 

@@ -13,7 +13,7 @@ import pytest
 
 from harness import TOP
 
-HANDLER = f'{TOP}/agent/resource/holdfast-fence-peer'
+HANDLER = f'{TOP}/agent/drivers/holdfast-fence-peer'
 FAKE_TOOL = """#!/bin/sh
 # Each order has a file with what it says, and perhaps one with its exit status
 case "$0 $*" in

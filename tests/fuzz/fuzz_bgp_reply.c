@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Fuzzes the parsers of BIRD's and FRR's replies. Session names must be bounded and terminated. */
-#include "agent/resource/bgp/parse.h"
+#include "agent/drivers/bgp/parse.h"
 
 #include <assert.h>
 

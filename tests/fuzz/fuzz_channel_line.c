@@ -3,7 +3,7 @@
  * Fuzzes the line protocol of holdfast-channel. The first byte selects the type of line. An
  * accepted line must survive a round trip or be within its limits.
  */
-#include "agent/proxy/internal.h"
+#include "lib/proxy/proxy.h"
 
 #include <assert.h>
 #include <stdint.h>

@@ -3,7 +3,7 @@
  * Passes arbitrary JSON as a Status to every renderer of the CLI. No renderer may crash or print
  * terminal control characters.
  */
-#include "cli/render.h"
+#include "cli/render/render.h"
 
 #include <assert.h>
 #include <stdint.h>

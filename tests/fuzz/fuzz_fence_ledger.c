@@ -3,7 +3,7 @@
  * Fuzzes three parsers: for the saved verification results of fence devices, for a peer's report of
  * such results, and for the output of a fence agent's "identify" action.
  */
-#include "agent/fence/ledger.h"
+#include "agent/daemon/fence/ledger.h"
 #include "fence/run/output.h"
 #include "lib/util/utf8.h"
 

@@ -3,7 +3,7 @@
  * Fuzzes the HTTP reply and URL parsers. They must not crash or exceed their limits, and the result
  * must not depend on how the reply is split into chunks.
  */
-#include "agent/monitor/parse.h"
+#include "agent/helpers/monitor/parse.h"
 
 #include <assert.h>
 #include <errno.h>

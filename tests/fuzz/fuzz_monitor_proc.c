@@ -3,7 +3,7 @@
  * Fuzzes the parsers of PID files, /proc/PID/stat and program output. They must not crash, and
  * accepted values must be plausible.
  */
-#include "agent/monitor/parse.h"
+#include "agent/helpers/monitor/parse.h"
 
 #include <assert.h>
 #include <string.h>

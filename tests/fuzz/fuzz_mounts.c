@@ -4,8 +4,8 @@
  * mount. It must not crash, and a shared mount must have a path and a type. Also fuzzes the parser
  * for the lines of a resource's footprint file.
  */
-#include "agent/resource/footprint.h"
-#include "agent/resource/mounts.h"
+#include "lib/resource/footprint.h"
+#include "lib/resource/mounts.h"
 
 #include <assert.h>
 #include <string.h>

@@ -4,8 +4,8 @@
  * rpc.statd, and RPC replies. An accepted export must become exactly one line without comments,
  * quotes or escapes.
  */
-#include "agent/resource/nfs/rpc.h"
-#include "agent/resource/nfs/state.h"
+#include "agent/drivers/nfs/rpc.h"
+#include "agent/drivers/nfs/state.h"
 #include "lib/config/resource/nfs_export.h"
 
 #include <assert.h>

@@ -4,8 +4,8 @@
  * failure must be NUL-terminated.
  */
 #include "include/proc.h"
-#include "agent/resource/ocf.h"
-#include "agent/resource/ocf_metadata.h"
+#include "lib/resource/ocf.h"
+#include "lib/resource/inspect/ocf_metadata.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,7 +3,7 @@
  * Fuzzes the parser for the output of replication checks. An accepted replication position must be
  * unchanged after it is printed and parsed again.
  */
-#include "agent/resource/ocf/position.h"
+#include "agent/drivers/ocf/position.h"
 #include "lib/util/cleanup.h"
 
 #include <string.h>

@@ -4,7 +4,7 @@
  * of two nodes, both nodes must have the same values after merging them. Any other input is parsed
  * as the arguments of an attribute tool, one per line.
  */
-#include "agent/resource/ocf/attr_args.h"
+#include "agent/drivers/ocf/attr_args.h"
 
 #include <string.h>
 

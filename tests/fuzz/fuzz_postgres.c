@@ -4,8 +4,8 @@
  * supervisor reads. The parsers must not crash, only plain text may reach a log or a configuration
  * file, and the lines that Holdfast adds to a file must remain a single block.
  */
-#include "agent/resource/postgres/archive.h"
-#include "agent/resource/postgres/files.h"
+#include "agent/drivers/postgres/archive.h"
+#include "agent/drivers/postgres/files.h"
 
 #include <assert.h>
 #include <string.h>

@@ -3,7 +3,7 @@
  * Fuzzes the editor of postgresql.auto.conf and the parser of pg_controldata's output. No value may
  * extend beyond its own line, so removing a setting must leave no trace of it.
  */
-#include "agent/resource/postgres/admin/step.h"
+#include "agent/drivers/postgres/admin/step.h"
 
 #include <assert.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Fuzzes event replication. The first byte selects the peer; the rest is its event message. */
-#include "agent/peer/event_sync.h"
+#include "agent/daemon/peer/event_sync.h"
 
 #include "include/hb.h"
 

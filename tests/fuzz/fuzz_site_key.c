@@ -4,7 +4,7 @@
  * is hex-encoded first. An accepted key must print exactly as it was read. Also fuzzes the key
  * identity that a peer sends before it is authenticated.
  */
-#include "agent/site/proxy/internal.h"
+#include "agent/helpers/site/internal.h"
 #include "lib/util/hex.h"
 
 #include <assert.h>

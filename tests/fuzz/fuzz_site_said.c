@@ -3,7 +3,7 @@
  * Fuzzes a remote site's report about itself and its replicated volumes. Accepted values must be
  * safe to store in a configuration, and accepted numbers must be too small to cause an overflow.
  */
-#include "agent/site/methods.h"
+#include "agent/daemon/site/methods.h"
 #include "agent/manager/config_job.h"
 #include "lib/util/parse.h"
 #include "tests/unit/fake.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Fuzzes the reader of stop scripts. A key must fit into one line of a footprint file. */
-#include "agent/resource/guest.h"
+#include "lib/resource/guest.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Fuzzes the parser of `holdfast-disk paths` output. It must accept only consistent counts. */
-#include "agent/storage/path_report.h"
+#include "agent/daemon/storage/path_report.h"
 
 #include <assert.h>
 #include <stdlib.h>

@@ -3,7 +3,7 @@
  * Fuzzes the stream of connection lists between nodes. The first byte is the size of the pieces in
  * which the rest arrives. An accepted batch must be valid, and must survive a round trip.
  */
-#include "agent/tcp/list.h"
+#include "agent/helpers/tcp/list.h"
 
 #include <assert.h>
 #include <string.h>

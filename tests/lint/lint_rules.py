@@ -18,9 +18,9 @@ UNDEFINED = ('U', 'w')
 
 PURE_FILES = '''agent/core/*.c lib/events/*.c lib/util/conftext.c lib/util/digest.c lib/util/hash.c
     lib/util/parse.c lib/util/utf8.c lib/store/*_codec.c disk/quorum/layout.c
-    disk/volume/drbd_events.c disk/volume/plan.c hb/wire/wire*.c agent/report/health*.c
-    agent/report/timeline*.c agent/report/event_names.c agent/monitor/plan.c
-    agent/monitor/parse.c agent/resource/postgres/fsm.c'''.split()
+    disk/volume/drbd_events.c disk/volume/plan.c hb/wire/wire*.c agent/manager/report/health*.c
+    agent/manager/report/timeline*.c lib/status/event_names.c agent/helpers/monitor/plan.c
+    agent/helpers/monitor/parse.c agent/drivers/postgres/fsm.c'''.split()
 PURE_FUNCTIONS = re.compile(
     'mem(cpy|set|cmp|move|r?chr)|str(n?[cl]|p|r|s)[a-z]*|strerrordesc_np|__(mem|str)[a-z]+_chk|'
     '__v?snprintf_chk|v?snprintf|(__isoc(99|23)_)?sscanf|__assert_fail|__stack_chk_fail|'
@@ -30,8 +30,8 @@ PURITY_EXCEPTIONS = {
     r'agent/core/(core|reconfigure|snapshot)\.c': 'malloc|calloc|free',
     r'hb/.*': 'digest_[a-z]+|explicit_bzero',
     r'lib/util/digest\.c': 'nettle_[a-z0-9_]+|explicit_bzero',
-    r'agent/(report|monitor)/.*': 'malloc|calloc|free|store_[a-z_]+|status_text|json_[a-z_]+|'
-    'config_(find|get)_object',
+    r'(agent/manager/report|agent/helpers/monitor|lib/status)/.*': 'malloc|calloc|free|'
+    'store_[a-z_]+|status_text|json_[a-z_]+|config_(find|get)_object',
 }
 
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Simulates promotable clones (--clones, rules G40 to G47). It drives agent/core/group/clone.c
- * in the same way as agent/resource/clones.c. An instance counts as serving its group from the
+ * in the same way as lib/resource/clones.c. An instance counts as serving its group from the
  * request to promote it until a demotion or a stop has succeeded.
  */
 #include "tests/sim/world.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Models PostgreSQL and its supervisor on two to five nodes (docs/design/postgres.md). The commit
- * rules come from the real agent/resource/postgres/primary.c. Standbys lag, stop silently and
+ * rules come from the real agent/drivers/postgres/primary.c. Standbys lag, stop silently and
  * restart, and one replica at a time loses WAL in a restart. The invariants are:
  *
  * U21  The acknowledged commits form one sequence.

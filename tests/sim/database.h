@@ -7,7 +7,7 @@
  * tests/sim/volume.c pass their calls on to the functions below.
  */
 
-#include "agent/resource/postgres/primary.h"
+#include "agent/drivers/postgres/primary.h"
 #include "include/core.h"
 
 #define SIM_BRANCHES_MAX 4096

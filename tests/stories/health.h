@@ -3,7 +3,7 @@
 #define HF_TEST_STORY_HEALTH_H
 
 /* Fixture: the input of the health evaluation, and its result. */
-#include "agent/report/health.h"
+#include "agent/manager/report/health.h"
 #include "tests/unit/test.h"
 
 #include <stdio.h>

@@ -6,10 +6,10 @@
  * Fixture: a synthetic event journal of three nodes with different clocks, and the timeline that is
  * derived from it.
  */
-#include "agent/report/timeline.h"
+#include "agent/manager/report/timeline.h"
 
-#include "agent/report/timeline_internal.h"
-#include "agent/report/event_names.h"
+#include "agent/manager/report/timeline_internal.h"
+#include "lib/status/event_names.h"
 #include "include/core.h"
 #include "tests/unit/test.h"
 

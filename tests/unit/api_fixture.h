@@ -6,7 +6,7 @@
  * Helpers for tests of the API and the manager: a daemon whose other modules are idle, and
  * shorthands for writing and checking JSON.
  */
-#include "agent/api/internal.h"
+#include "agent/daemon/api/internal.h"
 #include "agent/manager/request.h"
 #include "tests/unit/test.h"
 #include "lib/util/clock.h"

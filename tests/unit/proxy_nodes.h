@@ -8,7 +8,7 @@
  * one file.
  */
 
-#include "agent/proxy/internal.h"
+#include "lib/proxy/proxy.h"
 #include "tests/unit/support.h"
 
 #include <grp.h>

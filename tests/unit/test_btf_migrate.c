@@ -4,8 +4,8 @@
  * conversion matches fields by name.
  */
 
-#include "agent/daemon/btf_migrate.h"
-#include "agent/daemon/hot_restart.h"
+#include "lib/startup/btf_migrate.h"
+#include "lib/startup/hot_restart.h"
 #include "include/core.h"
 #include "tests/unit/test.h"
 #include "lib/util/file.h"
@@ -317,7 +317,7 @@ TEST(schema_matches_golden_file)
 	    layout_check_compatible(recorded, schema, core.dropped, error) < 0)
 		fail_msg("The core state changed incompatibly: %s. Every hot restart into this "
 			 "build would be refused. Undo the change (append new enum values), or, in "
-			 "agent/daemon/hot_restart.c, list a removed entry in dropped[] or raise "
+			 "lib/startup/hot_restart.c, list a removed entry in dropped[] or raise "
 			 "STATE_VERSION. Then run: make state-schema",
 			 error);
 	if (getenv("GOLDEN_UPDATE"))

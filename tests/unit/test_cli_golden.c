@@ -4,7 +4,7 @@
  * status` for it. After a deliberate change of the layout, run GOLDEN_UPDATE=1
  * build/test/test_cli_golden and review the diff line by line.
  */
-#include "cli/render.h"
+#include "cli/render/render.h"
 #include "tests/unit/test.h"
 
 #include <stdarg.h>

@@ -4,7 +4,7 @@
  * link states, and the escaping of untrusted text.
  */
 #include "include/status.h"
-#include "cli/render.h"
+#include "cli/render/render.h"
 #include "cli/text.h"
 #include "tests/unit/test.h"
 

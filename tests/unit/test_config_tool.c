@@ -6,7 +6,7 @@
 #include "include/config_values.h"
 #include "include/config_tiebreakers.h"
 #include "include/resource.h"
-#include "agent/resource/driver.h"
+#include "lib/resource/driver.h"
 #include "lib/util/hostname.h"
 #include "tests/unit/as_root.h"
 #include "tests/unit/config_text.h"

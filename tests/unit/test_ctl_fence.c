@@ -4,7 +4,7 @@
  * they report, the requests that they submit, the replies to the client, and what happens to a
  * request whose client disconnects.
  */
-#include "agent/report/event_names.h"
+#include "lib/status/event_names.h"
 #include "tests/unit/api_fakes.h"
 
 #include <errno.h>

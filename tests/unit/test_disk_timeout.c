@@ -3,7 +3,7 @@
  * Tests the calculation of how long I/O blocks on a disk that has disappeared. The timeouts come
  * from a fake sysfs tree.
  */
-#include "agent/resource/disk_timeout.h"
+#include "lib/resource/inspect/disk_timeout.h"
 #include "tests/unit/test.h"
 
 #include <stdarg.h>

@@ -6,8 +6,8 @@
  * also compact etcd's history. Requires root for a private /etc/hosts and network namespace.
  */
 
-#include "agent/worker/worker.h"
-#include "agent/site/etcd_client.h"
+#include "agent/helpers/worker/worker.h"
+#include "agent/daemon/site/etcd_client.h"
 #include "include/ipc/etcd.h"
 #include "tests/unit/test.h"
 #include "lib/util/clock.h"

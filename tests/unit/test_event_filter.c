@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests which events about first contact with a peer stay local instead of being replicated. */
-#include "agent/peer/event_filter.h"
+#include "agent/daemon/peer/event_filter.h"
 #include "tests/unit/test.h"
 
 #define INCARNATION 3

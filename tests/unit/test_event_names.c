@@ -3,7 +3,7 @@
  * Tests that events store the names of the objects that they refer to, so that a configuration
  * change does not alter past events.
  */
-#include "agent/report/event_names.h"
+#include "lib/status/event_names.h"
 #include "tests/unit/test.h"
 
 #include <stdio.h>

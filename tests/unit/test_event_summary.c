@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests which events a listing omits. */
-#include "agent/report/event_summary.h"
+#include "agent/manager/report/event_summary.h"
 #include "tests/unit/test.h"
 
 /* Events about node 2, in the order of the log. */

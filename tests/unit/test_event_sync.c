@@ -3,7 +3,7 @@
  * Tests that in-memory event journals converge over a network that loses, duplicates and reorders
  * packets.
  */
-#include "agent/peer/event_sync.h"
+#include "agent/daemon/peer/event_sync.h"
 #include "lib/store/internal.h"
 
 #include "include/hb.h"

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the environment that the programs of exec resources receive. */
-#include "agent/resource/env.h"
+#include "lib/resource/env.h"
 #include "tests/unit/test.h"
 
 #include <string.h>

@@ -5,7 +5,7 @@
  * shell script in place of the configuration, and executes the script. The script's arguments are
  * the local node, the target, the fence level and the action.
  */
-#include "agent/fence/internal.h"
+#include "agent/daemon/fence/internal.h"
 
 #include "tests/unit/context_fixture.h"
 #include "tests/unit/support.h"

@@ -3,7 +3,7 @@
  * Tests the parts of fence device verification that need no I/O (docs/design/fencing.md, X16 to
  * X20).
  */
-#include "agent/fence/ledger.h"
+#include "agent/daemon/fence/ledger.h"
 #include "tests/unit/support.h"
 
 #define ON                                              \

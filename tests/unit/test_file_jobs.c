@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the worker jobs that handle the configuration files, invoking each as the daemon does. */
-#include "agent/worker/worker.h"
+#include "agent/helpers/worker/worker.h"
 #include "agent/daemon/worker_client.h"
 #include "include/cluster.h"
 #include "tests/unit/test.h"

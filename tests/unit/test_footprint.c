@@ -5,7 +5,7 @@
  * namespaces.
  */
 #include "include/net.h"
-#include "agent/resource/footprint.h"
+#include "lib/resource/footprint.h"
 #include "tests/unit/loop_device.h"
 #include "tests/unit/support.h"
 

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests which containers and virtual machines are attributed to a resource (G34a). */
-#include "agent/resource/guest.h"
+#include "lib/resource/guest.h"
 
-#include "agent/resource/driver.h"
+#include "lib/resource/driver.h"
 #include "tests/unit/support.h"
 
 #include <glob.h>

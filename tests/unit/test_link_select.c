@@ -4,7 +4,7 @@
  * (U9b).
  */
 
-#include "agent/storage/link_select.h"
+#include "agent/daemon/storage/link_select.h"
 
 #include <arpa/inet.h>
 #include <string.h>

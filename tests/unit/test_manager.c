@@ -4,7 +4,7 @@
  * to the client. Also tests the manager's copies of the daemon's memory. Scheduling and failures
  * are tested in tests/unit/test_manager_client.c.
  */
-#include "agent/report/event_names.h"
+#include "lib/status/event_names.h"
 #include "tests/unit/as_root.h"
 #include "tests/unit/api_fixture.h"
 #include "tests/unit/varlink_fixture.h"

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests how the daemon passes requests to the manager (agent/api/manager_client.c). The tests
- * simulate the manager and its request processes. They check which process may run, and which reply
- * a client gets when a process exits or stops responding.
+ * Tests how the daemon passes requests to the manager (agent/daemon/api/manager_client.c). The
+ * tests simulate the manager and its request processes. They check which process may run, and which
+ * reply a client gets when a process exits or stops responding.
  */
 #include "tests/unit/api_fakes.h"
 #include "lib/util/file.h"

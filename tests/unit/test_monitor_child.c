@@ -6,7 +6,7 @@
  */
 #include "tests/unit/monitor_fixture.h"
 
-#include "agent/monitor/worker.h"
+#include "agent/helpers/monitor/worker.h"
 
 #include <errno.h>
 #include <signal.h>

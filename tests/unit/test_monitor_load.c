@@ -8,7 +8,7 @@
  */
 #include "tests/unit/monitor_fixture.h"
 
-#include "agent/node/realtime.h"
+#include "agent/daemon/node/realtime.h"
 
 #include <arpa/inet.h>
 #include <netinet/in.h>

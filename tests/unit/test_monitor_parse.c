@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the parsers for the external input of monitors. */
-#include "agent/monitor/parse.h"
+#include "agent/helpers/monitor/parse.h"
 #include "tests/unit/test.h"
 #include "lib/util/echo.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the scheduling of checks and the evaluation of their results, on a virtual clock. */
-#include "agent/monitor/plan.h"
+#include "agent/helpers/monitor/plan.h"
 #include "tests/unit/test.h"
 
 #include <stdarg.h>

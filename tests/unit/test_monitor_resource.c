@@ -59,7 +59,7 @@ static enum resource_probe_result fake_run_check(const struct resource_config *r
 
 static const struct resource_type fake_type = {.name = "toy", .has_monitor = true};
 
-/* Replaces the function in agent/resource/health_checks.c. */
+/* Replaces the function in agent/helpers/monitor/resource_checks.c. */
 const struct resource_monitor_ops *resource_get_monitor_ops(const struct resource_type *)
 {
 	static const struct resource_monitor_ops watcher = {.list_checks = fake_list_checks,

@@ -6,7 +6,7 @@
  */
 #include "tests/unit/netns.h"
 
-#include "agent/peer/arbiter_ping.h"
+#include "agent/daemon/peer/arbiter_ping.h"
 #include "tests/unit/context_fixture.h"
 #include "include/config_tiebreakers.h"
 #include "lib/util/echo.h"

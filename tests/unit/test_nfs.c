@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the exports, the recovery state and the RPC codec of the NFS server, without a server. */
-#include "agent/resource/nfs/rpc.h"
-#include "agent/resource/nfs/state.h"
+#include "agent/drivers/nfs/rpc.h"
+#include "agent/drivers/nfs/state.h"
 #include "lib/config/resource/nfs_export.h"
 #include "lib/util/address.h"
 #include "tests/unit/as_root.h"

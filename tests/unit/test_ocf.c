@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the OCF resource type: agent paths, environment, metadata and configuration checks. */
-#include "agent/resource/ocf.h"
+#include "lib/resource/ocf.h"
 
-#include "agent/resource/env.h"
-#include "agent/resource/ocf_metadata.h"
+#include "lib/resource/env.h"
+#include "lib/resource/inspect/ocf_metadata.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>

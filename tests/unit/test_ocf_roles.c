@@ -3,8 +3,8 @@
  * Tests the node attributes of OCF agents, when a node may trust them, and which node is promoted
  * (docs/design/clones.md).
  */
-#include "agent/resource/ocf/attr_args.h"
-#include "agent/resource/ocf/promotion.h"
+#include "agent/drivers/ocf/attr_args.h"
+#include "agent/drivers/ocf/promotion.h"
 #include "include/ipc/ocf.h"
 #include "tests/unit/test.h"
 

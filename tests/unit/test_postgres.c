@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the PostgreSQL supervisor (docs/design/postgres.md) without a database server. */
-#include "agent/resource/postgres/jobs.h"
+#include "agent/drivers/postgres/jobs.h"
 #include "tests/unit/test.h"
 #include "lib/util/file.h"
 

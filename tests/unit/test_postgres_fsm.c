@@ -4,7 +4,7 @@
  * generated from its table, and a test fails if the diagram is out of date. To regenerate it, run:
  *     build/test/test_postgres_fsm --write
  */
-#include "agent/resource/postgres/fsm.h"
+#include "agent/drivers/postgres/fsm.h"
 #include "lib/util/file.h"
 #include "tests/unit/test.h"
 

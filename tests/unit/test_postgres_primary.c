@@ -3,7 +3,7 @@
  * Tests the commit rules of a primary (U21, U22, U33) against a model in which the server, its
  * standbys, the supervisor and the cluster act in random order.
  */
-#include "agent/resource/postgres/primary.h"
+#include "agent/drivers/postgres/primary.h"
 #include "tests/unit/test.h"
 
 struct model {

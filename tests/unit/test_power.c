@@ -4,7 +4,7 @@
  * action without help from other nodes.
  */
 
-#include "agent/fence/power.h"
+#include "agent/daemon/fence/power.h"
 #include "tests/unit/context_fixture.h"
 #include "tests/unit/test.h"
 #include "lib/util/clock.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests which absent files the worker reports on a standby (G16a). */
-#include "agent/worker/worker.h"
-#include "agent/node/prereq_client.h"
+#include "agent/helpers/worker/worker.h"
+#include "agent/daemon/node/prereq_client.h"
 #include "include/config_local_node.h"
 #include "include/config_mounts.h"
 #include "lib/util/address.h"

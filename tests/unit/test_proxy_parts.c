@@ -3,7 +3,7 @@
  * Tests the parts of the node proxy that need no I/O: the line protocol, connection slots, key
  * derivation and queues.
  */
-#include "agent/proxy/internal.h"
+#include "lib/proxy/proxy.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>

@@ -4,7 +4,7 @@
  * behaviour is selected by the device name.
  */
 
-#include "agent/storage/qdisk_client.h"
+#include "agent/daemon/storage/qdisk_client.h"
 #include "include/store.h"
 #include "tests/unit/context_fixture.h"
 #include "tests/unit/test.h"

@@ -5,7 +5,7 @@
  */
 #include "tests/unit/monitor_fixture.h"
 
-#include "agent/daemon/recovery_hook.h"
+#include "agent/daemon/resource/recovery_hook.h"
 #include "tests/unit/context_fixture.h"
 
 struct fixture {

@@ -5,8 +5,8 @@
  * probes a toy resource in the same way as a real one.
  */
 #include "include/resource.h"
-#include "agent/resource/run_marker.h"
-#include "agent/resource/driver.h"
+#include "lib/resource/run_marker.h"
+#include "lib/resource/driver.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests which scripts `holdfastd --script` runs, and which it rejects. */
-#include "agent/admin/admin.h"
-#include "agent/api/script.h"
+#include "agent/helpers/admin/admin.h"
+#include "agent/daemon/api/script.h"
 #include "tests/unit/as_root.h"
 #include "tests/unit/test.h"
 

@@ -3,7 +3,7 @@
  * Tests the framing of DRBD data sent to another site, without TLS. tests/unit/test_site_proxy.c
  * tests complete sites.
  */
-#include "agent/site/proxy/internal.h"
+#include "agent/helpers/site/internal.h"
 #include "tests/unit/test.h"
 
 #include <fcntl.h>

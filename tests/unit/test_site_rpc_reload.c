@@ -4,7 +4,7 @@
  * the core. holdfastd reloads its configuration only between handlers (agent/daemon/context.h), but
  * this fake context reloads while the core processes the event.
  */
-#include "agent/api/internal.h"
+#include "agent/daemon/api/internal.h"
 #include "lib/varlink/internal.h"
 #include "tests/unit/test.h"
 #include "lib/util/clock.h"

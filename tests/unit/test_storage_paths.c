@@ -3,9 +3,9 @@
  * Tests replies to path probes, storage reports, and how path counts affect the health status
  * (E20).
  */
-#include "agent/storage/path_monitor.h"
+#include "agent/daemon/storage/path_monitor.h"
 #include "disk/scsi/paths.h"
-#include "agent/report/health.h"
+#include "agent/manager/report/health.h"
 #include "tests/unit/test.h"
 
 #include <stdio.h>

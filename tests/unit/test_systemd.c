@@ -3,9 +3,9 @@
  * Tests the systemd resource driver against a fake systemd. It uses a real D-Bus connection and
  * implements the few methods of org.freedesktop.systemd1 that the driver calls.
  */
-#include "agent/resource/mounts.h"
-#include "agent/resource/systemd.h"
-#include "agent/resource/driver.h"
+#include "lib/resource/mounts.h"
+#include "lib/resource/systemd.h"
+#include "lib/resource/driver.h"
 #include "include/core.h"
 #include "tests/unit/support.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "tests/unit/test.h"
-#include "agent/tcp/list.h"
+#include "agent/helpers/tcp/list.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -4,9 +4,9 @@
  * here (G22, G30). The tests use a fake resource type that gets no notifications, so it must be
  * probed.
  */
-#include "agent/resource/run_marker.h"
-#include "agent/resource/unmanaged.h"
-#include "agent/resource/driver.h"
+#include "lib/resource/run_marker.h"
+#include "lib/resource/unmanaged.h"
+#include "lib/resource/driver.h"
 #include "tests/unit/test.h"
 
 #include <stdarg.h>

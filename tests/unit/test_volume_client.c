@@ -4,7 +4,7 @@
  * also acts as that helper.
  */
 
-#include "agent/storage/volume_client.h"
+#include "agent/daemon/storage/volume_client.h"
 #include "tests/unit/context_fixture.h"
 #include "tests/unit/test.h"
 #include "lib/util/clock.h"

@@ -3,7 +3,7 @@
  * Tests when the daemon feeds its watchdog (W1 to W5), using a simulated device that tracks when it
  * would have reset the machine.
  */
-#include "agent/fence/watchdog_policy.h"
+#include "agent/daemon/fence/watchdog_policy.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>

@@ -109,7 +109,7 @@ def table_width(panel):
 
 def find_misleading(board):
     """Yields the places where Grafana would display correct query results in a misleading way."""
-    levels = re.findall(r'\tHEALTH_(\w+),', read('agent/report/health.h'))
+    levels = re.findall(r'\tHEALTH_(\w+),', read('agent/manager/report/health.h'))
     shown = [level for level in levels if level not in ('LIMITED', 'AT_RISK', 'NO_QUORUM')]
     ranks = {level: str(rank) for rank, level in enumerate(shown)}
     text = json.dumps(board).replace('\\"', '"')

@@ -10,7 +10,7 @@ from harness.process import run_idle
 
 pytestmark = pytest.mark.compute
 
-# Each mutant has a file in agent/resource/ocf/, a text that occurs once in it, the replacement,
+# Each mutant has a file in agent/drivers/ocf/, a text that occurs once in it, the replacement,
 # and the first seed to try.
 MUTANTS = {
     'g72-not-published': ('attr_sync.c', 'OCF_REPORT_PUBLISHED', 'OCF_REPORT_VERIFIED', 1),
@@ -41,7 +41,7 @@ def test_invariants_hold(runs):
 @pytest.mark.parametrize('name', MUTANTS)
 def test_mutant_is_caught(name, tmp_path):
     file, old, new, seed = MUTANTS[name]
-    with open(f'{TOP}/agent/resource/ocf/{file}', encoding='utf-8') as f:
+    with open(f'{TOP}/agent/drivers/ocf/{file}', encoding='utf-8') as f:
         source = f.read()
     assert source.count(old) == 1, f'update the mutant: {old!r} must occur once in {file}'
     (tmp_path / file).write_text(source.replace(old, new))
@@ -52,7 +52,7 @@ def test_mutant_is_caught(name, tmp_path):
             *(['-fsanitize=address,undefined'] if 'address' in BUILD else []),
             *('-o', tmp_path / 'sim', tmp_path / file),
             *glob.glob(f'{BUILD}/obj/tests/sim/ocf/*.o'),
-            *(f'{BUILD}/lib/lib{part}.a' for part in ('agent-resource-ocf', 'varlink', 'util')),
+            *(f'{BUILD}/lib/lib{part}.a' for part in ('agent-drivers-ocf', 'varlink', 'util')),
             '-ljansson',
         ]
     )

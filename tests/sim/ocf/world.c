@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Implements agent/resource/ocf/io.h with simulated disks, daemons, agents and checks. */
+/* Implements agent/drivers/ocf/io.h with simulated disks, daemons, agents and checks. */
 #include "tests/sim/ocf/world.h"
 
 #include <errno.h>

@@ -4,7 +4,7 @@
 
 /* Three simulated nodes with an asynchronously replicated service. See README.md. */
 
-#include "agent/resource/ocf/io.h"
+#include "agent/drivers/ocf/io.h"
 
 #define NODES	   3
 #define WRITES_MAX 1024

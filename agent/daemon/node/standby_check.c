@@ -1,0 +1,353 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Schedules the checks of a standby, one at a time, and reports their findings (G16c). */
+#include "agent/daemon/node/standby_check.h"
+
+#include "agent/daemon/node/prereq_client.h"
+#include "include/config_mounts.h"
+#include "include/resource_type.h"
+#include "include/status.h"
+#include "lib/util/clock.h"
+#include "lib/util/file.h"
+#include "lib/util/program.h"
+#include "lib/util/utf8.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#define FIRST_CHECK_US	    (5 * USEC_PER_SEC)
+#define INTERVAL_US	    (30 * USEC_PER_SEC)
+#define CONFIRM_US	    (3 * USEC_PER_SEC)
+#define PAUSE_US	    USEC_PER_SEC /* between two jobs */
+#define LAUNCHER_TIMEOUT_US (5 * USEC_PER_SEC)
+#define CHECK_TIMEOUT_US    (120 * USEC_PER_SEC)
+#define OUTPUT_MAX	    1024
+
+/* Returns the node on which the group is online, or NODE_NONE. */
+static uint8_t find_owner(const struct daemon_context *ctx, uint16_t group)
+{
+	struct core_group_info info;
+
+	core_get_group_info(ctx->core, group, clock_boottime(), &info);
+	return info.state == GROUP_ONLINE ? info.current : (uint8_t)NODE_NONE;
+}
+
+static bool is_standby(const struct daemon_context *ctx, uint16_t g)
+{
+	const struct group_config *group = &ctx->config->groups[g];
+	struct core_group_info info;
+
+	core_get_group_info(ctx->core, g, clock_boottime(), &info);
+	return memchr(group->nodes, ctx->self, group->n_nodes) && info.current != ctx->self &&
+	       info.desired.target_state == TARGET_ONLINE;
+}
+
+static const char *get_service_unit(const struct resource_config *r)
+{
+	const char *unit = r->type->get_unit ? r->type->get_unit(r) : "";
+
+	return strcmp(strrchr(unit, '.') ?: "", ".service") == 0 ? unit : NULL;
+}
+
+/* ---- the input of a step ---- */
+
+static json_t *describe_resource(const struct daemon_context *ctx, uint16_t index)
+{
+	const struct config *config = ctx->config;
+	const struct resource_config *r = &config->resources[index];
+	_cleanup_(config_free_mounts) struct config_mounts *mounts = config_collect_mounts(config);
+	json_auto_t *points = json_array(), *addresses = json_array(), *units = json_array();
+	uint8_t owner = find_owner(ctx, r->group);
+	char text[INET6_ADDRSTRLEN];
+
+	if (!mounts)
+		return NULL;
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *other = &config->resources[i];
+
+		if (mounts->path[i])
+			(void)json_array_append_new(points, json_string(mounts->path[i]));
+		if (get_service_unit(other))
+			(void)json_array_append_new(units, json_string(get_service_unit(other)));
+		if (other->fip && other->group == r->group &&
+		    inet_ntop(other->fip->family, &other->fip->address, text, sizeof text))
+			(void)json_array_append_new(addresses, json_string(text));
+	}
+	return json_pack(
+		"{s:s?, s:s, s:s, s:s, s:O, s:O, s:O, s:b, s:b}", "owner",
+		owner == NODE_NONE || owner == ctx->self ? NULL : config->nodes[owner].name,
+		"socket", config->socket_path, "run_directory", config->run_directory,
+		"state_directory", config->state_directory, "mount_points", points, "addresses",
+		addresses, "units", units, "clone", r->everywhere, "provided",
+		prereq_may_be_provided(config, index) || config->groups[r->group].n_start_after);
+}
+
+json_t *standby_check_describe_unit(const struct daemon_context *ctx, const char *unit)
+{
+	for (uint16_t i = 0; i < ctx->config->n_resources; i++)
+		if (strcmp(get_service_unit(&ctx->config->resources[i]) ?: "/", unit) == 0)
+			return describe_resource(ctx, i);
+	return json_object();
+}
+
+/* ---- the differences of all nodes ---- */
+
+static struct standby_difference *find_difference(struct standby_check *check, const char *group,
+						  uint8_t node)
+{
+	for (size_t i = 0; i < STANDBY_DIFFERENCES_MAX; i++) {
+		struct standby_difference *d = &check->differences[i];
+
+		if (group ? *d->text && d->node == node && strcmp(d->group, group) == 0 : !*d->text)
+			return d;
+	}
+	return NULL;
+}
+
+void standby_check_apply_event(struct standby_check *check, const struct event *event)
+{
+	const struct config *config = check->ctx->config;
+	struct standby_difference *d;
+
+	if (event->id == EVENT_AGENT_STARTED || event->id == EVENT_AGENT_RESUMED)
+		for (d = check->differences; d < check->differences + STANDBY_DIFFERENCES_MAX; d++)
+			if (d->node == event->origin)
+				*d->text = '\0';
+	if ((event->id != EVENT_STANDBY_DIFFERS && event->id != EVENT_STANDBY_MATCHES) ||
+	    event->group >= config->n_groups)
+		return;
+	d = find_difference(check, config->groups[event->group].name, event->origin)
+		    ?: find_difference(check, NULL, 0);
+	if (!d)
+		return;
+	*d = (struct standby_difference){.node = event->origin};
+	(void)snprintf(d->group, sizeof d->group, "%s", config->groups[event->group].name);
+	if (event->id == EVENT_STANDBY_DIFFERS)
+		memcpy(d->text, event->text, sizeof d->text);
+}
+
+static void report_difference(struct standby_check *check, uint16_t group)
+{
+	struct daemon_context *ctx = check->ctx;
+	const struct standby_difference *known =
+		find_difference(check, ctx->config->groups[group].name, ctx->self);
+	const char *text = "";
+	struct event event;
+
+	for (uint16_t i = 0; i < ctx->config->n_resources && !*text; i++)
+		if (ctx->config->resources[i].group == group)
+			text = check->results[i].difference;
+	/* An event that finds no free entry would be repeated for ever. */
+	if (known ? strcmp(known->text, text) == 0 : !*text || !find_difference(check, NULL, 0))
+		return;
+	event = context_make_event(ctx, *text ? EVENT_STANDBY_DIFFERS : EVENT_STANDBY_MATCHES);
+	event.group = group;
+	(void)snprintf(event.text, sizeof event.text, "%s", text);
+	ctx->log_event(ctx, &event);
+}
+
+/* ---- results ---- */
+
+/*
+ * A single finding may come from files that were just being replaced, or that an administrator is
+ * changing on one node after the other. Returns true if the finding still needs its confirmation.
+ */
+static bool update_finding(char text[static EVENT_TEXT_SIZE], bool *seen, const char *found)
+{
+	bool is_first = *found && !*seen;
+
+	*seen = *found;
+	if (!is_first)
+		(void)utf8_sanitize(text, EVENT_TEXT_SIZE, found, strlen(found));
+	return is_first;
+}
+
+/* A finding of NULL is unknown, and leaves the earlier one in place. */
+static void record_result(struct standby_result *result, const char *failure,
+			  const char *difference)
+{
+	bool confirm = failure && update_finding(result->failure, &result->saw_failure, failure);
+
+	if (difference)
+		confirm |= update_finding(result->difference, &result->saw_difference, difference);
+	result->due = ha_time_add(clock_boottime(), confirm ? CONFIRM_US : INTERVAL_US);
+}
+
+static void end_job(struct standby_check *check)
+{
+	check->job = 0;
+	check->idle_until = ha_time_add(clock_boottime(), PAUSE_US);
+}
+
+static void on_launcher_done(uint32_t, const struct proc_result *end, void *userdata)
+{
+	struct standby_check *check = userdata;
+
+	end_job(check);
+	record_result(&check->launcher,
+		      end->aborted ? "it cannot start programs. Restart holdfast.service there"
+				   : "",
+		      NULL);
+}
+
+static void on_check_done(uint32_t, const struct proc_result *end, void *userdata)
+{
+	struct standby_check *check = userdata;
+	_cleanup_close_ int output = check->output;
+	char text[OUTPUT_MAX];
+	ssize_t n = proc_succeeded(end) ? pread(output, text, sizeof text, 0) : 0;
+	json_auto_t *reply = n > 0 ? json_loadb(text, (size_t)n, 0, NULL) : NULL;
+	struct standby_result *result = &check->results[check->resource];
+
+	end_job(check);
+	if (check->outdated)
+		return;
+	if (end->aborted) {
+		record_result(result, "the rehearsal of its start hangs", NULL);
+	} else if (!reply || json_object_get(reply, "failure")) {
+		/* An old failure must not outlast the means to check it. */
+		(void)snprintf(text, sizeof text, "cannot check it: %s",
+			       reply ? field_get_string(reply, "failure") : end->text);
+		record_result(result, "", text);
+	} else {
+		record_result(result, json_string_value(json_object_get(reply, "obstacle")),
+			      json_string_value(json_object_get(reply, "difference")));
+	}
+	check->unreported = true;
+}
+
+const char *standby_check_get_failure(const struct standby_check *check, uint16_t group)
+{
+	const struct config *config = check->ctx->config;
+
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const char *text = *check->launcher.failure ? check->launcher.failure
+							    : check->results[i].failure;
+
+		if (*text && config->resources[i].group == group && !config->resources[i].fip)
+			return is_standby(check->ctx, group) ? text : NULL;
+	}
+	return NULL;
+}
+
+/* ---- jobs ---- */
+
+static void start_launcher_check(struct standby_check *check)
+{
+	const struct proc_program program = {.name = "rehearsal",
+					     .argv = (char *[]){(char[]){"/bin/true"}, NULL},
+					     .timeout_us = LAUNCHER_TIMEOUT_US,
+					     .dies_with_parent = true};
+	int r = proc_job_start(check->ctx->jobs, &program, on_launcher_done, check);
+
+	if (r > 0)
+		check->job = (uint32_t)r;
+	else
+		on_launcher_done(0, &(struct proc_result){.aborted = true}, check);
+}
+
+static void start_unit_check(struct standby_check *check, uint16_t index)
+{
+	json_auto_t *step = json_pack("{s:s, s:s, s:o}", "step", "summarize-standby", "unit",
+				      get_service_unit(&check->ctx->config->resources[index]),
+				      "context", describe_resource(check->ctx, index));
+	_cleanup_free_ char *text = json_dumps(step, JSON_COMPACT);
+	_cleanup_close_ int input = text ? file_create_memfd("input", text, strlen(text)) : -ENOMEM;
+	_cleanup_close_ int output = file_create_memfd("output", "", 0);
+	char path[PATH_MAX];
+	const struct proc_program program = {.name = "standby",
+					     .argv = (char *[]){path, (char[]){"unit"}, NULL},
+					     .input = input,
+					     .output = output,
+					     .timeout_us = CHECK_TIMEOUT_US,
+					     .dies_with_parent = true};
+	int r = input < 0    ? input
+		: output < 0 ? output
+			     : program_find_executable("holdfast-tool", path);
+
+	if (r >= 0)
+		r = proc_job_start(check->ctx->jobs, &program, on_check_done, check);
+	check->resource = index;
+	check->outdated = false;
+	if (r < 0) {
+		record_result(&check->results[index], "", NULL);
+		return;
+	}
+	check->job = (uint32_t)r;
+	check->output = TAKE_FD(output);
+}
+
+static bool is_due(struct standby_result *result, ha_time now)
+{
+	if (!result->due.us)
+		result->due = ha_time_add(now, FIRST_CHECK_US);
+	return ha_time_reached(result->due, now);
+}
+
+/* Findings last while a group has no owner, and end when this node is no longer its standby. */
+static void forget_result(struct standby_check *check, uint16_t index)
+{
+	check->unreported |= *check->results[index].difference != '\0';
+	check->outdated |= check->resource == index;
+	check->results[index] = (struct standby_result){0};
+}
+
+void standby_check_start_if_due(struct standby_check *check, ha_time now)
+{
+	const struct config *config = check->ctx->config;
+	uint16_t next = UINT16_MAX;
+	bool needs_launcher = false;
+
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+		struct standby_result *result = &check->results[i];
+
+		if (r->fip || !is_standby(check->ctx, r->group)) {
+			forget_result(check, i);
+			continue;
+		}
+		(void)snprintf(result->resource, sizeof result->resource, "%s", r->name);
+		/* A check must not compete with a failover. */
+		if (find_owner(check->ctx, r->group) == NODE_NONE)
+			continue;
+		needs_launcher = true;
+		if (get_service_unit(r) && is_due(result, now) &&
+		    (next == UINT16_MAX || ha_time_before(result->due, check->results[next].due)))
+			next = i;
+	}
+	for (uint16_t g = 0; check->unreported && g < config->n_groups; g++)
+		report_difference(check, g);
+	check->unreported = false;
+	if (check->job || !ha_time_reached(check->idle_until, now))
+		return;
+	if (needs_launcher && is_due(&check->launcher, now))
+		start_launcher_check(check);
+	else if (next != UINT16_MAX && !check->launcher.saw_failure)
+		start_unit_check(check, next);
+}
+
+void standby_check_repeat(struct standby_check *check)
+{
+	check->outdated = true;
+	for (uint16_t i = 0; i < check->ctx->config->n_resources; i++)
+		check->results[i].due = clock_boottime();
+}
+
+void standby_check_reload(struct standby_check *check)
+{
+	const struct config *config = check->ctx->config;
+	_cleanup_free_ struct standby_result *old = malloc(sizeof check->results);
+
+	if (old)
+		memcpy(old, check->results, sizeof check->results);
+	memset(check->results, 0, sizeof check->results);
+	for (uint16_t i = 0; old && i < config->n_resources; i++) {
+		for (size_t k = 0; get_service_unit(&config->resources[i]) && k < RESOURCES_MAX;
+		     k++)
+			if (strcmp(old[k].resource, config->resources[i].name) == 0)
+				check->results[i] = old[k];
+		check->results[i].due = HA_TIME_ZERO;
+	}
+	check->outdated = check->unreported = true;
+}

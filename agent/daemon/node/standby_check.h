@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_DAEMON_NODE_STANDBY_CHECK_H
+#define HF_AGENT_DAEMON_NODE_STANDBY_CHECK_H
+
+/*
+ * Periodically rehearses the start of the services for which this node is a standby, and compares
+ * them with the owner's (G16c). holdfast-tool does the work (cli/service/node/standby.c).
+ */
+
+#include "agent/daemon/context.h"
+#include "include/ipc/status_shm.h"
+
+#include <jansson.h>
+
+/* The texts are "" if there is no such finding. */
+struct standby_result {
+	char resource[NAME_SIZE];
+	char failure[EVENT_TEXT_SIZE], difference[EVENT_TEXT_SIZE];
+	bool saw_failure, saw_difference; /* in the last check, even if not yet confirmed */
+	ha_time due;			  /* zero: not scheduled yet */
+};
+
+/* All fields but `ctx` start as zero. */
+struct standby_check {
+	struct daemon_context *ctx;
+	struct standby_result results[RESOURCES_MAX]; /* indexed by resource */
+	struct standby_result launcher;
+	/* the differences of all nodes, according to their events */
+	struct standby_difference differences[STANDBY_DIFFERENCES_MAX];
+	uint32_t job;	   /* 0 if none runs */
+	int output;	   /* the memory file of that job */
+	uint16_t resource; /* of the latest job */
+	bool outdated;	   /* the result of that job is to be discarded */
+	bool unreported;   /* `results` may have other differences than the events show */
+	ha_time idle_until;
+};
+
+void standby_check_start_if_due(struct standby_check *check, ha_time now);
+/* Checks all services again soon, because their files or the accepted findings have changed. */
+void standby_check_repeat(struct standby_check *check);
+/* Call this after a reload, which changes the resource indexes. */
+void standby_check_reload(struct standby_check *check);
+/* Call this with the events of all nodes, in order. */
+void standby_check_apply_event(struct standby_check *check, const struct event *event);
+/* Returns why the start of the group would fail on this node, or NULL if no reason is known. */
+const char *standby_check_get_failure(const struct standby_check *check, uint16_t group);
+
+/*
+ * Returns the "context" of a unit's steps (cli/service/node/standby.h), which is empty if the unit
+ * is not a resource. Returns NULL if memory is short.
+ */
+json_t *standby_check_describe_unit(const struct daemon_context *ctx, const char *unit);
+
+#endif

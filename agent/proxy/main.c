@@ -1,8 +1,0 @@
-/* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The entry point of the TLS proxy between nodes. */
-#include "agent/proxy/internal.h"
-
-int main(int argc, char **)
-{
-	return proxy_helper_main(argc, PROXY_PROGRAM, 0, node_proxy_run);
-}

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_CLI_COMMANDS_CONFIG_H
+#define HF_CLI_COMMANDS_CONFIG_H
+
+/* Access to the configuration text, for commands that change it. */
+
+#include "cli/cli.h"
+
+/* The file that `config check` reads if it has no argument. */
+#define CLI_DEFAULT_CONFIG "/etc/holdfast/holdfast.conf"
+
+#define CONFIG_TEXT_MAX (1024 * 1024)
+
+/* Returns the active configuration's text, which the caller frees. For errors, see cli/call.h. */
+char *config_fetch_text(struct cli *cli);
+/* Returns an array of sentences that describe what applying the text `to` changes on the node. */
+json_t *config_diff_new_vs_active(struct cli *cli, const char *to);
+/*
+ * Returns an edited copy of the active configuration, without applying it. Runs `holdfast-tool
+ * SUBCOMMAND` with the JSON input {"text": configuration, key: value}. The field "text" of the
+ * returned reply holds the result.
+ */
+json_t *config_edit_with_tool(struct cli *cli, const char *subcommand, const char *key,
+			      const char *value);
+/*
+ * Makes `text` the cluster's configuration by running `holdfast config apply`. Every node validates
+ * it, and running groups are not stopped.
+ */
+void config_apply_text(struct cli *cli, const char *text);
+/* Like config_apply_text(), but returns the exit code, and may stop the groups that change. */
+enum cli_exit config_try_apply_text(struct cli *cli, const char *text, bool stop_groups);
+
+#endif

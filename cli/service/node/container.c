@@ -1,0 +1,352 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Finds the containers of a unit that calls Docker, Podman or Compose. */
+#include "lib/resource/guest.h"
+#include "cli/service/node/application.h"
+#include "lib/util/time.h"
+
+#include <limits.h>
+#include <string.h>
+
+#define ENGINE_TIMEOUT_US (20 * USEC_PER_SEC)
+/* The monitor has 8 s, and must have time left to ask the kernel. */
+#define CHECK_TIMEOUT_US (5 * USEC_PER_SEC)
+#define PROJECT_LABEL	 "com.docker.compose.project"
+/* Prints one object for each container. The names of the fields are those of both engines. */
+#define INSPECT_ALL                                                                            \
+	"ids=$(\"$0\" ps --all --quiet) || exit; [ -z \"$ids\" ] || \"$0\" container inspect " \
+	"--format '{\"name\": {{json .Name}}, \"image\": {{json .Config.Image}}, "             \
+	"\"labels\": {{json .Config.Labels}}, \"status\": {{json .State.Status}}, "            \
+	"\"pid\": {{.State.Pid}}, \"exit_code\": {{.State.ExitCode}}, "                        \
+	"\"restart\": {{json .HostConfig.RestartPolicy.Name}}, \"mounts\": {{json .Mounts}}, " \
+	"\"ports\": {{json .NetworkSettings.Ports}}}' $ids || :"
+
+/* The call of an engine in a unit's ExecStart=. */
+struct engine_call {
+	json_t *words;	    /* from the engine's client to the end of the command lines */
+	const char *engine; /* "docker" or "podman"; NULL if the unit calls neither */
+	bool compose;
+};
+
+static void free_call(struct engine_call *call)
+{
+	json_decref(call->words);
+}
+
+static const char *get_word(const struct engine_call *call, size_t i)
+{
+	return json_string_value(json_array_get(call->words, i)) ?: "";
+}
+
+static bool has_word(const struct engine_call *call, const char *word)
+{
+	return string_array_contains(call->words, word);
+}
+
+static struct engine_call find_call(const char *unit)
+{
+	static const char *const clients[][2] = {{"docker", "docker"},
+						 {"docker-compose", "docker"},
+						 {"podman", "podman"},
+						 {"podman-compose", "podman"}};
+	struct engine_call call = {.words = unit_list_start_words(unit)};
+
+	for (; json_array_size(call.words); (void)json_array_remove(call.words, 0))
+		for (size_t i = 0; i < sizeof clients / sizeof *clients; i++) {
+			if (strcmp(basename(get_word(&call, 0)), clients[i][0]) != 0)
+				continue;
+			call.compose = strchr(clients[i][0], '-') || has_word(&call, "compose");
+			if (call.compose || has_word(&call, "run") || has_word(&call, "start"))
+				call.engine = clients[i][1];
+			return call;
+		}
+	return call;
+}
+
+/* Returns the value of the first option with one of these names, or NULL. */
+static const char *get_option(const struct engine_call *call, const char *name, const char *letter)
+{
+	size_t n = strlen(name);
+
+	for (size_t i = 1; i < json_array_size(call->words); i++) {
+		const char *word = get_word(call, i);
+
+		if (strcmp(word, name) == 0 || (letter && strcmp(word, letter) == 0))
+			return get_word(call, i + 1);
+		if (strncmp(word, name, n) == 0 && word[n] == '=')
+			return word + n + 1;
+	}
+	return NULL;
+}
+
+static const char *get_working_directory(const char *unit)
+{
+	const char *directory = unit_get_string(unit, SERVICE_INTERFACE, "WorkingDirectory");
+
+	directory += strspn(directory, "!-");
+	return *directory == '/' ? directory : "/";
+}
+
+/* Runs a command as the unit's user. The caller frees *ret_output. */
+static bool run_as_unit(const char *unit, const json_t *command, uint64_t timeout_us,
+			char **ret_output)
+{
+	const char *user = unit_get_string(unit, SERVICE_INTERFACE, "User");
+
+	return application_run(command, *user ? user : NULL, timeout_us, false, ret_output);
+}
+
+/* ---- which containers belong to the unit ---- */
+
+/* Returns the directory of the unit's Compose project, which the caller frees, or NULL. */
+static char *resolve_project_directory(const char *unit, const struct engine_call *call)
+{
+	const char *option = get_option(call, "--project-directory", NULL);
+	const char *file = option ? NULL : get_option(call, "--file", "-f");
+	const char *name = option ?: file ?: "";
+	char full[2 * PATH_MAX];
+
+	(void)snprintf(full, sizeof full, "%s/%s", *name == '/' ? "" : get_working_directory(unit),
+		       name);
+	if (file)
+		*basename(full) = '\0';
+	return realpath(full, NULL);
+}
+
+static bool is_project_directory(const char *unit, const struct engine_call *call, const char *path)
+{
+	_cleanup_free_ char *ours = resolve_project_directory(unit, call);
+	_cleanup_free_ char *theirs = realpath(path, NULL);
+
+	return ours && theirs && strcmp(ours, theirs) == 0;
+}
+
+static bool belongs_to_unit(const char *unit, const struct engine_call *call,
+			    const json_t *container)
+{
+	const json_t *labels = field_get_object(container, "labels");
+	const char *project = call->compose ? get_option(call, "--project-name", "-p") : NULL;
+
+	if (field_equals(labels, "PODMAN_SYSTEMD_UNIT", unit))
+		return true;
+	/* `compose run` creates a container for one command of an administrator. */
+	if (field_equals(labels, "com.docker.compose.oneoff", "True"))
+		return false;
+	if (project)
+		return field_equals(labels, PROJECT_LABEL, project);
+	if (call->compose)
+		return is_project_directory(unit, call,
+					    field_get_string(labels, PROJECT_LABEL ".working_dir"));
+	if (get_option(call, "--name", NULL))
+		return field_equals(container, "name", get_option(call, "--name", NULL));
+	return has_word(call,
+			field_get_string(container, has_word(call, "run") ? "image" : "name"));
+}
+
+bool container_is_engine_unit(const char *unit)
+{
+	_cleanup_(free_call) struct engine_call call = find_call(unit);
+
+	return call.engine;
+}
+
+/* A query would start a stopped Docker daemon through its socket unit. */
+static bool is_engine_stopped(const struct engine_call *call)
+{
+	return strcmp(call->engine, "docker") == 0 &&
+	       strcmp(unit_get_string("docker.service", UNIT_INTERFACE, "LoadState"), "loaded") ==
+		       0 &&
+	       !unit_is_running("docker.service");
+}
+
+/* Returns NULL if the engine has not answered. */
+static json_t *ask_engine(const char *unit, const struct engine_call *call, uint64_t timeout_us)
+{
+	json_auto_t *command =
+		json_pack("[s, s, s, s]", "/bin/sh", "-c", INSPECT_ALL, call->engine);
+	json_auto_t *containers = check_alloc(json_array());
+	_cleanup_free_ char *output = NULL;
+	const char *line;
+
+	if (!run_as_unit(unit, command, timeout_us, &output))
+		return NULL;
+	for (char *rest = output; (line = strsep(&rest, "\n"));) {
+		json_auto_t *container = json_loads(line, 0, NULL);
+		const char *name = field_get_string(container, "name");
+
+		if (*name == '/')
+			(void)json_object_set_new(container, "name", json_string(name + 1));
+		if (container && belongs_to_unit(unit, call, container))
+			(void)json_array_append(containers, container);
+	}
+	return json_incref(containers);
+}
+
+json_t *container_list(const char *unit)
+{
+	_cleanup_(free_call) struct engine_call call = find_call(unit);
+
+	return !call.engine || is_engine_stopped(&call)
+		       ? check_alloc(json_array())
+		       : ask_engine(unit, &call, ENGINE_TIMEOUT_US);
+}
+
+bool container_is_any_running(const char *unit)
+{
+	json_auto_t *containers = container_list(unit);
+	json_t *container;
+	size_t i;
+
+	json_array_foreach (containers, i, container) {
+		if (field_get_int(container, "pid") > 0)
+			return true;
+	}
+	return false;
+}
+
+/* ---- restart policies ---- */
+
+static bool restarts(const char *policy)
+{
+	return policy && *policy && strcmp(policy, "no") != 0 && strcmp(policy, "none") != 0 &&
+	       strcmp(policy, "never") != 0;
+}
+
+/* Returns the project in Compose's normal form, in which overrides and variables are resolved. */
+static char *read_project(const char *unit, const struct engine_call *call)
+{
+	json_auto_t *command =
+		json_pack("[s, s, s]", "/usr/bin/env", "--chdir", get_working_directory(unit));
+	json_auto_t *variables = unit_get_list(unit, SERVICE_INTERFACE, "Environment");
+	const char *word;
+	char *output;
+
+	(void)json_array_extend(command, variables);
+	for (size_t i = 0; *(word = get_word(call, i)); i++) {
+		if (strcmp(word, "up") == 0 || strcmp(word, "start") == 0) {
+			(void)json_array_append_new(command, json_string("config"));
+			(void)run_as_unit(unit, command, ENGINE_TIMEOUT_US, &output);
+			return output;
+		}
+		(void)json_array_append_new(command, json_string(word));
+	}
+	return NULL;
+}
+
+/* In the normal form, the keys of a service are indented by four spaces. */
+static json_t *find_policy_in_project(const char *unit, const struct engine_call *call)
+{
+	_cleanup_free_ char *project = read_project(unit, call);
+	bool in_services = false, in_policy = false;
+	char *line, value[32];
+
+	for (char *rest = project; (line = strsep(&rest, "\n"));) {
+		size_t indent = strspn(line, " ");
+		const char *key = in_policy ? "condition:" : "restart:";
+
+		if (*line && !indent)
+			in_services = strcmp(line, "services:") == 0;
+		if (in_services && indent == (in_policy ? 8 : 4) &&
+		    strncmp(line + indent, key, strlen(key)) == 0 &&
+		    sscanf(line + indent + strlen(key), "%*[ '\"]%31[a-z-]", value) == 1 &&
+		    restarts(value))
+			return json_sprintf("its Compose file has the restart policy %s", value);
+		if (indent <= 6)
+			in_policy = strcmp(line, "      restart_policy:") == 0;
+	}
+	return NULL;
+}
+
+json_t *container_find_restart_policy(const char *unit)
+{
+	_cleanup_(free_call) struct engine_call call = find_call(unit);
+	const char *option = call.engine ? get_option(&call, "--restart", NULL) : NULL;
+	json_t *found = call.compose ? find_policy_in_project(unit, &call) : NULL, *container;
+	json_auto_t *containers = found ? NULL : container_list(unit);
+	size_t i;
+
+	if (!found && restarts(option))
+		return json_sprintf("its command has the restart policy %s", option);
+	json_array_foreach (containers, i, container) {
+		if (restarts(field_get_string(container, "restart")))
+			return json_sprintf("its container %s has the restart policy %s",
+					    field_get_string(container, "name"),
+					    field_get_string(container, "restart"));
+	}
+	return found;
+}
+
+/* ---- the monitor ---- */
+
+bool container_needs_monitor(const char *unit)
+{
+	_cleanup_(free_call) struct engine_call call = find_call(unit);
+
+	return call.engine &&
+	       (call.compose || !*unit_get_string(unit, SERVICE_INTERFACE, "ControlGroup") ||
+		strcmp(unit_get_string(unit, SERVICE_INTERFACE, "Type"), "oneshot") == 0);
+}
+
+/* Returns the key of the unit's containers (guest.h), or NULL if only the engine knows them. */
+static json_t *make_guest_key(const char *unit, const struct engine_call *call)
+{
+	const char *project = get_option(call, "--project-name", "-p");
+	const char *name = get_option(call, "--name", NULL);
+	_cleanup_free_ char *directory = NULL;
+
+	if (strcmp(call->engine, "docker") != 0 &&
+	    (call->compose || *unit_get_string(unit, SERVICE_INTERFACE, "User")))
+		return NULL;
+	if (!call->compose)
+		return name ? json_sprintf("%s/%s", call->engine, name) : NULL;
+	if (project)
+		return json_sprintf("project/%s", project);
+	directory = resolve_project_directory(unit, call);
+	return directory ? json_sprintf("compose%s/%s", directory,
+					basename(get_option(call, "--file", "-f") ?: ""))
+			 : NULL;
+}
+
+/*
+ * Containers serve without their engine, and a restart would need the engine to stop them. Its
+ * silence therefore fails the check only if the containers are known to be gone.
+ */
+static int check_without_engine(const char *unit, const struct engine_call *call)
+{
+	json_auto_t *key = make_guest_key(unit, call);
+	_cleanup_free_ struct guest *guests = NULL;
+	size_t n = 0;
+
+	if (!key || guest_find_running(json_string_value(key), &guests, &n) < 0 || n > 0)
+		return EXIT_SUCCESS;
+	puts("no container of the unit runs, and the container engine has not answered");
+	return EXIT_FAILURE;
+}
+
+int container_check_main(int argc, char **argv)
+{
+	_cleanup_(free_call) struct engine_call call = find_call(argc == 2 ? argv[1] : "");
+	json_auto_t *containers = NULL;
+	bool any_runs = false;
+	json_t *container;
+	size_t i;
+
+	if (call.engine && !is_engine_stopped(&call))
+		containers = ask_engine(argv[1], &call, CHECK_TIMEOUT_US);
+	if (call.engine && !containers)
+		return check_without_engine(argv[1], &call);
+	json_array_foreach (containers, i, container) {
+		if (field_equals(container, "status", "running")) {
+			any_runs = true;
+		} else if (!field_equals(container, "status", "exited") ||
+			   field_get_int(container, "exit_code")) {
+			printf("container %s does not run (%s, exit code %d)\n",
+			       field_get_string(container, "name"),
+			       field_get_string(container, "status"),
+			       (int)field_get_int(container, "exit_code"));
+			return EXIT_FAILURE;
+		}
+	}
+	if (!any_runs)
+		puts("no container of the unit runs");
+	return any_runs ? EXIT_SUCCESS : EXIT_FAILURE;
+}

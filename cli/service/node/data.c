@@ -1,0 +1,397 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Finds the data that would stay behind when a service moves (docs/design/applications.md). A wrong
+ * finding costs one option, whereas a missed one loses data, so the sources are added up.
+ */
+#include "cli/service/node/application.h"
+#include "include/config_mounts.h"
+#include "lib/util/file.h"
+
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <glob.h>
+#include <limits.h>
+#include <linux/magic.h>
+#include <pwd.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+
+#define FINDINGS_MAX	      16
+#define COMMAND_TIMEOUT_US    (20 * USEC_PER_SEC)
+#define UID_NOBODY	      65534
+#define ANONYMOUS_NAME_LENGTH 64
+#define GFS2_MAGIC	      0x01161970
+#define STATE_DIRECTORIES     "{/var/lib,/var/spool,/var/opt,/srv}"
+/* Lists the files of the package that contains the unit file $1. */
+#define LIST_PACKAGE                                                              \
+	"dpkg-query -L \"$(dpkg-query -S \"*${1#/usr}\" | sed 's/:.*//;q')\" || " \
+	"rpm -qlf \"$1\""
+
+struct search {
+	const json_t *profile, *mount_points;
+	json_t *found;
+	json_t *uids;	  /* of the service's accounts, except root and nobody, as keys */
+	bool keeps_links; /* A finding is the name that was found, instead of its target. */
+};
+
+static bool is_within(const char *path, const char *directory)
+{
+	return strcmp(path, directory) == 0 || config_path_is_inside(path, directory);
+}
+
+bool application_is_mount_point(const char *path)
+{
+	struct statx st;
+
+	return statx(AT_FDCWD, path, 0, 0, &st) == 0 && st.stx_attributes & STATX_ATTR_MOUNT_ROOT;
+}
+
+static bool matches_any(const char *path, const char *const *patterns)
+{
+	while (*patterns && fnmatch(*patterns, path, FNM_LEADING_DIR) != 0)
+		patterns++;
+	return *patterns;
+}
+
+/* Logs, caches and configuration are not data, unless the profile says so. */
+static bool may_be_data(const struct search *s, const char *path)
+{
+	static const char *const others[] = {"/dev",	 "/etc",      "/proc",	    "/run",
+					     "/sys",	 "/tmp",      "/var/cache", "/var/log",
+					     "/var/tmp", "/var/lock", "*/log",	    "*/logs",
+					     "*.log",	 "*.pid",     "*.lock",	    NULL};
+	const json_t *other;
+
+	field_each (other, s->profile, "not_data")
+		if (matches_any(path, (const char *[]){json_string_value(other), NULL}))
+			return false;
+	return strcmp(path, "/") != 0 && !strstr(path, ORIGINAL_SUFFIX) &&
+	       !matches_any(path, others);
+}
+
+/* `file` is on a disk of the group, on a file system that all nodes share, or only in memory. */
+static bool cannot_stay_behind(const struct search *s, const char *file)
+{
+	static const unsigned long types[] = {NFS_SUPER_MAGIC,	 CIFS_SUPER_MAGIC, SMB2_SUPER_MAGIC,
+					      CEPH_SUPER_MAGIC,	 GFS2_MAGIC,	   TMPFS_MAGIC,
+					      OCFS2_SUPER_MAGIC, RAMFS_MAGIC};
+	const json_t *point;
+	struct statx st, disk;
+	struct statfs fs;
+
+	if (statx(AT_FDCWD, file, 0, 0, &st) < 0 || statfs(file, &fs) < 0)
+		return false;
+	for (size_t i = 0; i < sizeof types / sizeof *types; i++)
+		if ((uint32_t)fs.f_type == types[i])
+			return true;
+	field_each (point, s->mount_points, "paths")
+		if (statx(AT_FDCWD, json_string_value(point), 0, 0, &disk) == 0 &&
+		    disk.stx_attributes & STATX_ATTR_MOUNT_ROOT &&
+		    disk.stx_dev_major == st.stx_dev_major &&
+		    disk.stx_dev_minor == st.stx_dev_minor)
+			return true;
+	return false;
+}
+
+enum relation { APART, ON_DISK, ABOVE_DISK };
+
+static enum relation relate_to_disks(const struct search *s, const char *path)
+{
+	enum relation relation = APART;
+	const json_t *point;
+
+	field_each (point, s->mount_points, "paths") {
+		_cleanup_free_ char *real = realpath(json_string_value(point), NULL);
+		const char *disk = real ?: json_string_value(point);
+
+		if (is_within(path, disk))
+			return ON_DISK;
+		if (is_within(disk, path))
+			relation = ABOVE_DISK;
+	}
+	return relation;
+}
+
+/* Keeps only the outermost directories. */
+static void record_finding(struct search *s, const char *path)
+{
+	for (size_t i = json_array_size(s->found); i-- > 0;) {
+		const char *other = json_string_value(json_array_get(s->found, i));
+
+		if (is_within(path, other))
+			return;
+		if (is_within(other, path))
+			(void)json_array_remove(s->found, i);
+	}
+	if (json_array_size(s->found) < FINDINGS_MAX)
+		(void)json_array_append_new(s->found, status_string_to_json(path));
+}
+
+/* A server usually creates further files beside one of its own, so their directory counts. */
+static void record_file(struct search *s, char *path)
+{
+	static const char *const general[] = {"", "/home", "/opt", "/srv", "/var", "/var/lib"};
+	char *slash = strrchr(path, '/');
+
+	*slash = '\0';
+	for (size_t i = 0; i < sizeof general / sizeof *general; i++)
+		if (strcmp(path, general[i]) == 0)
+			*slash = '/';
+	if (relate_to_disks(s, path) == ABOVE_DISK)
+		*slash = '/';
+	if (relate_to_disks(s, path) != ON_DISK)
+		record_finding(s, path);
+}
+
+enum source { CERTAIN, GUESSED };
+
+static void add_paths(struct search *s, const char *pattern, enum source source);
+
+/* Adds a path if it exists. A link into an unmounted disk does not exist. */
+static void add_path(struct search *s, const char *name, /* NOLINT(misc-no-recursion) */
+		     enum source source)
+{
+	_cleanup_free_ char *path = realpath(name, NULL);
+	char entries[PATH_MAX + 2];
+	struct stat st;
+
+	if (!path || (source == GUESSED && !may_be_data(s, path)) || cannot_stay_behind(s, path))
+		return;
+	if (s->keeps_links && !is_within(name, "/proc")) {
+		free(path);
+		path = check_alloc(strdup(name));
+	}
+	(void)snprintf(entries, sizeof entries, "%s/*", path);
+	if (source == CERTAIN && stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
+	    !is_within(path, "/etc"))
+		record_file(s, path);
+	else if (relate_to_disks(s, path) == APART)
+		record_finding(s, path);
+	/* Following a link here could lead in a circle. */
+	else if (relate_to_disks(s, path) == ABOVE_DISK && strcmp(path, name) == 0)
+		add_paths(s, entries, source);
+}
+
+static void add_paths(struct search *s, const char *pattern, /* NOLINT(misc-no-recursion) */
+		      enum source source)
+{
+	_cleanup_(globfree) glob_t paths = {0};
+
+	(void)glob(pattern, GLOB_BRACE | GLOB_NOESCAPE, NULL, &paths);
+	for (size_t i = 0; i < paths.gl_pathc; i++)
+		add_path(s, paths.gl_pathv[i], source);
+}
+
+/* ---- the profile ---- */
+
+static void add_from_profile(struct search *s)
+{
+	const json_t *command = field_get_array(s->profile, "data_command"), *path;
+	_cleanup_free_ char *output = NULL;
+	const char *line;
+
+	field_each (path, s->profile, "data")
+		add_paths(s, json_string_value(path), CERTAIN);
+	if (!json_array_size(command))
+		return;
+	/* The command reads the service's configuration, which other accounts may control. */
+	if (!application_run(command, "nobody", COMMAND_TIMEOUT_US, false, &output))
+		record_finding(s, "further directories (the profile's data_command has failed)");
+	for (char *rest = output; (line = strsep(&rest, "\n"));)
+		if (*line == '/')
+			add_path(s, line, GUESSED);
+}
+
+/* ---- accounts ---- */
+
+static void add_account(struct search *s, uid_t uid)
+{
+	char key[16];
+
+	(void)snprintf(key, sizeof key, "%u", uid);
+	if (uid != 0 && uid != UID_NOBODY)
+		(void)json_object_set_new(s->uids, key, json_integer(uid));
+}
+
+static void add_if_owned(struct search *s, const char *path)
+{
+	struct stat st;
+	char key[16];
+
+	if (stat(path, &st) < 0 || !S_ISDIR(st.st_mode))
+		return;
+	(void)snprintf(key, sizeof key, "%u", st.st_uid);
+	if (json_object_get(s->uids, key))
+		add_path(s, path, GUESSED);
+}
+
+static void add_from_accounts(struct search *s)
+{
+	_cleanup_(globfree) glob_t paths = {0};
+	const char *key;
+	json_t *uid;
+
+	json_object_foreach (s->uids, key, uid) {
+		const struct passwd *account = getpwuid((uid_t)json_integer_value(uid));
+
+		if (account)
+			add_if_owned(s, account->pw_dir);
+	}
+	if (json_object_size(s->uids))
+		(void)glob(STATE_DIRECTORIES "/*", GLOB_BRACE, NULL, &paths);
+	for (size_t i = 0; i < paths.gl_pathc; i++)
+		add_if_owned(s, paths.gl_pathv[i]);
+}
+
+/* ---- processes ---- */
+
+/* `link` is in /proc/PID/fd or /proc/PID/map_files, where its mode shows how the file is open. */
+static void add_if_written(struct search *s, const char *link)
+{
+	char path[PATH_MAX] = "";
+	struct stat st;
+
+	if (lstat(link, &st) < 0 || !(st.st_mode & S_IWUSR) || stat(link, &st) < 0 ||
+	    !S_ISREG(st.st_mode) || st.st_nlink == 0 || readlink(link, path, sizeof path - 1) < 0 ||
+	    *path != '/' || !may_be_data(s, path) || cannot_stay_behind(s, link))
+		return;
+	record_file(s, path);
+}
+
+static void add_from_process(struct search *s, pid_t pid)
+{
+	_cleanup_(globfree) glob_t links = {0};
+	_cleanup_free_ char *status = NULL;
+	char path[64];
+	size_t n;
+
+	(void)snprintf(path, sizeof path, "/proc/%d/status", pid);
+	if (file_load(path, 4096, &status, &n, NULL) >= 0 && strstr(status, "\nUid:"))
+		add_account(s, (uid_t)strtoul(strstr(status, "\nUid:") + 5, NULL, 10));
+	(void)snprintf(path, sizeof path, "/proc/%d/cwd", pid);
+	add_if_owned(s, path);
+	(void)snprintf(path, sizeof path, "/proc/%d/{fd,map_files}/*", pid);
+	(void)glob(path, GLOB_BRACE | GLOB_NOSORT, NULL, &links);
+	for (size_t i = 0; i < links.gl_pathc; i++)
+		add_if_written(s, links.gl_pathv[i]);
+}
+
+/* ---- the unit and its package ---- */
+
+static void add_from_setting(struct search *s, const char *unit, const char *setting,
+			     const char *prefix)
+{
+	json_auto_t *list = unit_get_list(unit, SERVICE_INTERFACE, setting);
+	char path[PATH_MAX];
+	json_t *entry;
+	size_t i;
+
+	json_array_foreach (list, i, entry) {
+		const char *text = json_string_value(entry);
+
+		(void)snprintf(path, sizeof path, "%s%s", prefix, text + strspn(text, "-+"));
+		/* systemd creates a state directory at the first start. */
+		if (*prefix && access(path, F_OK) < 0 && may_be_data(s, path) &&
+		    relate_to_disks(s, path) == APART)
+			record_finding(s, path);
+		add_path(s, path, GUESSED);
+	}
+}
+
+static void add_from_unit(struct search *s, const char *unit)
+{
+	const char *user = unit_get_string(unit, SERVICE_INTERFACE, "User");
+	const struct passwd *account = *user ? getpwnam(user) : NULL;
+	const char *directory = unit_get_string(unit, SERVICE_INTERFACE, "WorkingDirectory");
+	char pattern[PATH_MAX];
+
+	if (account)
+		add_account(s, account->pw_uid);
+	add_if_owned(s, directory + strspn(directory, "!"));
+	add_from_setting(s, unit, "StateDirectory", "/var/lib/");
+	add_from_setting(s, unit, "ReadWritePaths", "");
+	(void)snprintf(pattern, sizeof pattern, STATE_DIRECTORIES "/%.*s", (int)strcspn(unit, "@."),
+		       unit);
+	add_paths(s, pattern, GUESSED);
+}
+
+static void add_from_package(struct search *s, const char *unit)
+{
+	static const char *const state[] = {"/var/lib/*", "/var/spool/*", "/var/opt/*", "/srv/*",
+					    NULL};
+	static const char *const common[] = {"/var/lib/misc", "/var/lib/systemd", NULL};
+	const char *source = unit_get_string(unit, UNIT_INTERFACE, "SourcePath");
+	const char *file = *source ? source : unit_get_string(unit, UNIT_INTERFACE, "FragmentPath");
+	json_auto_t *command =
+		json_pack("[s, s, s, s, s]", "/bin/sh", "-c", LIST_PACKAGE, "sh", file);
+	_cleanup_free_ char *output = NULL;
+	const char *line;
+
+	if (!command || !*file || is_within(file, "/etc/systemd") ||
+	    !application_run(command, "nobody", COMMAND_TIMEOUT_US, false, &output))
+		return;
+	for (char *rest = output; (line = strsep(&rest, "\n"));)
+		if (matches_any(line, state) && !matches_any(line, common))
+			add_path(s, line, GUESSED);
+}
+
+/* ---- containers ---- */
+
+static void add_from_mount(struct search *s, const json_t *mount)
+{
+	const char *source = field_get_string(mount, "Source");
+	const char *name = field_get_string(mount, "Name");
+	char text[PATH_MAX];
+	struct stat st;
+
+	(void)snprintf(text, sizeof text, "the anonymous volume on %s (give it a name first)",
+		       field_get_string(mount, "Destination"));
+	if (!field_get_bool(mount, "RW"))
+		return;
+	if (strspn(name, "0123456789abcdef") == ANONYMOUS_NAME_LENGTH)
+		record_finding(s, text);
+	else if (stat(source, &st) == 0 && (S_ISDIR(st.st_mode) || S_ISREG(st.st_mode)))
+		add_path(s, source, field_equals(mount, "Type", "volume") ? CERTAIN : GUESSED);
+}
+
+static void add_from_containers(struct search *s, const char *unit)
+{
+	json_auto_t *containers = container_list(unit);
+	const json_t *mount;
+	json_t *container;
+	size_t i;
+
+	if (!containers)
+		record_finding(s, "any volumes (the container engine has not answered)");
+	json_array_foreach (containers, i, container) {
+		field_each (mount, container, "mounts")
+			add_from_mount(s, mount);
+	}
+}
+
+json_t *application_find_data(const char *unit, const json_t *profile, const json_t *input)
+{
+	json_auto_t *points = json_pack("{s:O?}", "paths", json_object_get(input, "mount_points"));
+	json_auto_t *uids = json_object();
+	json_auto_t *pids = unit_list_processes(unit);
+	struct search s = {profile, points, check_alloc(json_array()), uids,
+			   field_get_bool(input, "keep_links")};
+	json_t *pid;
+	size_t i;
+
+	add_from_profile(&s);
+	/* The open files of such a unit are the engine's own, or have paths inside a container. */
+	if (container_is_engine_unit(unit)) {
+		add_from_containers(&s, unit);
+		return s.found;
+	}
+	add_from_unit(&s, unit);
+	if (!profile)
+		add_from_package(&s, unit);
+	json_array_foreach (pids, i, pid) {
+		add_from_process(&s, (pid_t)json_integer_value(pid));
+	}
+	add_from_accounts(&s);
+	return s.found;
+}

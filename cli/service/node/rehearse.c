@@ -1,0 +1,485 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Rehearses the start of a unit on a standby. systemd runs `true`, and then the profile's test, in
+ * transient units with the unit's own settings. Settings with side effects are never copied:
+ * RuntimeDirectory= would remove a directory of the real unit, and StateDirectory= would create one
+ * in an empty mount point.
+ */
+#include "cli/service/node/standby.h"
+#include "lib/util/capability.h"
+#include "lib/util/file.h"
+#include "lib/util/local_path.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <linux/capability.h>
+#include <poll.h>
+#include <pwd.h>
+#include <string.h>
+
+#define TIMEOUT_US	 (20 * USEC_PER_SEC)
+#define POLL_MS		 25
+#define OUTPUT_MAX	 ((uint64_t)4 << 20)
+#define DETAIL_MAX	 600
+#define REQUIREMENTS_MAX 64
+/* From here on, an exit status says which of systemd's preparations has failed. */
+#define EXIT_SYSTEMD_MIN 200
+
+enum treatment {
+	ACCOUNT,     /* copied unless it is empty, or systemd allocates the account */
+	PLAIN,	     /* copied as it is */
+	PATH,	     /* copied if the path is local */
+	PATHS,	     /* as: the local paths are copied */
+	FILES,	     /* a(sb): likewise */
+	CREDENTIALS, /* a(ss): likewise */
+	CONDITIONS,  /* a(sbbsi): likewise, and those without a path */
+};
+
+/* `true` gets no environment, which may be another account's. The test has its own sandbox. */
+enum runs { FOR_TRUE = 1, FOR_TEST = 2, FOR_BOTH = 3 };
+
+static const struct setting {
+	const char *name, *type;
+	enum treatment treatment;
+	enum runs runs;
+} settings[] = {
+	{"User", "s", ACCOUNT, FOR_BOTH},
+	{"Group", "s", ACCOUNT, FOR_BOTH},
+	{"SupplementaryGroups", "as", PLAIN, FOR_BOTH},
+	{"Environment", "as", PLAIN, FOR_TEST},
+	{"EnvironmentFiles", "a(sb)", FILES, FOR_TEST},
+	{"AmbientCapabilities", "t", PLAIN, FOR_TRUE},
+	{"CPUAffinity", "ay", PLAIN, FOR_TRUE},
+	{"PrivateUsers", "b", PLAIN, FOR_TRUE},
+	{"PrivateNetwork", "b", PLAIN, FOR_TRUE},
+	{"PrivateDevices", "b", PLAIN, FOR_TRUE},
+	{"ProtectSystem", "s", PLAIN, FOR_TRUE},
+	{"ProtectHome", "s", PLAIN, FOR_TRUE},
+	{"WorkingDirectory", "s", PATH, FOR_BOTH},
+	{"NetworkNamespacePath", "s", PATH, FOR_TRUE},
+	{"ReadWritePaths", "as", PATHS, FOR_TRUE},
+	{"ReadOnlyPaths", "as", PATHS, FOR_TRUE},
+	{"InaccessiblePaths", "as", PATHS, FOR_TRUE},
+	{"LoadCredential", "a(ss)", CREDENTIALS, FOR_TRUE},
+	{"Conditions", "a(sbbsi)", CONDITIONS, FOR_TRUE},
+	{"Asserts", "a(sbbsi)", CONDITIONS, FOR_TRUE},
+};
+
+struct rehearsal {
+	const struct standby *s;
+	bool provided;	 /* something that starts earlier may create missing paths (G16a) */
+	bool own_files;	 /* the unit has another view of the file system than the host */
+	json_t *created; /* the directories that systemd creates for the unit */
+	json_t *sources; /* the paths from which it builds the unit's view of the file system */
+	sd_bus_message *request;
+};
+
+struct outcome {
+	const char *result; /* systemd's Result; "" if the rehearsal could not be run */
+	bool started;
+	int status;
+};
+
+static json_t *make_finding(const struct standby *s, const char *problem, const char *detail)
+{
+	return json_pack("{s:o, s:o}", "text", json_sprintf("%.40s: %s", s->unit, problem),
+			 "detail", status_string_to_json(detail));
+}
+
+/* ---- what the unit needs ---- */
+
+static bool is_loaded(const char *unit)
+{
+	return strcmp(unit_get_string(unit, UNIT_INTERFACE, "LoadState"), "loaded") == 0;
+}
+
+static bool may_create_files(const char *unit)
+{
+	return !unit_has_suffix(unit, ".slice") && !unit_has_suffix(unit, ".target") &&
+	       is_loaded(unit) && !unit_is_running(unit);
+}
+
+/* Follows the requirements of units that do not run, and returns the first that cannot start. */
+static json_t *check_requirements(struct rehearsal *r)
+{
+	static const char *const kinds[] = {"Requires", "BindsTo", "Requisite", "Wants"};
+	json_auto_t *units = json_pack("[s]", r->s->unit);
+	char problem[300];
+
+	for (size_t i = 0; i < json_array_size(units) * 4 && i < (size_t)REQUIREMENTS_MAX * 4;
+	     i++) {
+		const char *unit = json_string_value(json_array_get(units, i / 4)), *other;
+		json_auto_t *list = unit_get_list(unit, UNIT_INTERFACE, kinds[i % 4]);
+		bool required = i % 4 < 3;
+
+		for (size_t k = 0; (other = json_string_value(json_array_get(list, k))); k++) {
+			r->provided |= may_create_files(other);
+			if (!required || unit_is_running(other) ||
+			    string_array_contains(units, other))
+				continue;
+			/* A mount unit appears when the cluster mounts its file system. */
+			if (!is_loaded(other) && !unit_has_suffix(other, ".mount")) {
+				(void)snprintf(problem, sizeof problem, "it requires %s (%s)",
+					       other,
+					       unit_get_string(other, UNIT_INTERFACE, "LoadState"));
+				return make_finding(r->s, problem, "");
+			}
+			(void)json_array_append_new(units, json_string(other));
+		}
+	}
+	return NULL;
+}
+
+static void inspect_file_view(struct rehearsal *r)
+{
+	static const char *const created[][2] = {{"StateDirectory", "/var/lib"},
+						 {"CacheDirectory", "/var/cache"},
+						 {"LogsDirectory", "/var/log"},
+						 {"ConfigurationDirectory", "/etc"}};
+	static const char *const roots[] = {"RootDirectory", "RootImage"};
+	static const char *const binds[] = {"BindPaths", "BindReadOnlyPaths"};
+	const char *unit = r->s->unit;
+
+	for (size_t i = 0; i < sizeof created / sizeof *created; i++) {
+		json_auto_t *list = unit_get_list(unit, SERVICE_INTERFACE, created[i][0]);
+		const char *name;
+
+		for (size_t k = 0; (name = json_string_value(json_array_get(list, k))); k++)
+			(void)json_array_append_new(r->created,
+						    json_sprintf("%s/%.*s", created[i][1],
+								 (int)strcspn(name, "/"), name));
+	}
+	for (size_t i = 0; i < sizeof roots / sizeof *roots; i++) {
+		const char *root = unit_get_string(unit, SERVICE_INTERFACE, roots[i]);
+
+		r->own_files |= *root != '\0';
+		(void)json_array_append_new(r->sources, json_string(root));
+	}
+	for (size_t i = 0; i < sizeof binds / sizeof *binds; i++) {
+		_cleanup_(sd_bus_message_unrefp) sd_bus_message *m =
+			unit_open_array(unit, SERVICE_INTERFACE, binds[i], "a(ssbt)");
+		const char *source, *target;
+		uint64_t flags;
+		int optional;
+
+		while (m &&
+		       sd_bus_message_read(m, "(ssbt)", &source, &target, &optional, &flags) > 0) {
+			(void)json_array_append_new(r->sources,
+						    json_string(optional ? "" : source));
+			if (strcmp(source, target) != 0)
+				(void)json_array_append_new(r->created, json_string(target));
+		}
+	}
+}
+
+/* Returns whether the start would find the path as it is now. Optional paths have a prefix. */
+static bool is_local(const struct rehearsal *r, const char *path)
+{
+	char real[PATH_MAX];
+	json_t *created;
+	size_t i;
+
+	if (!local_path_resolve(r->s->mounts, path, real) ||
+	    local_path_is_in_any((char *[]){"/run", "/tmp", "/var/tmp", NULL}, real))
+		return false;
+	json_array_foreach (r->created, i, created) {
+		if (local_path_is_in_any(
+			    (char *[]){(char *)(uintptr_t)json_string_value(created), NULL}, path))
+			return false;
+	}
+	return !r->provided || access(real, F_OK) == 0;
+}
+
+/* ---- the transient unit ---- */
+
+static void copy_elements(const struct rehearsal *r, enum treatment treatment, sd_bus_message *m)
+{
+	const char *name, *path;
+	int flag, negate, state;
+
+	while (treatment == PATHS && sd_bus_message_read(m, "s", &path) > 0)
+		if (is_local(r, path))
+			(void)sd_bus_message_append(r->request, "s", path);
+	while (treatment == FILES && sd_bus_message_read(m, "(sb)", &path, &flag) > 0)
+		if (is_local(r, path))
+			(void)sd_bus_message_append(r->request, "(sb)", path, flag);
+	while (treatment == CREDENTIALS && sd_bus_message_read(m, "(ss)", &name, &path) > 0)
+		if (is_local(r, path))
+			(void)sd_bus_message_append(r->request, "(ss)", name, path);
+	/* One triggering condition suffices, so none of them may be left out alone. */
+	while (treatment == CONDITIONS &&
+	       sd_bus_message_read(m, "(sbbsi)", &name, &flag, &negate, &path, &state) > 0)
+		if (!flag && (*path != '/' || is_local(r, path)))
+			(void)sd_bus_message_append(r->request, "(sbbs)", name, 0, negate, path);
+}
+
+static void copy_setting(const struct rehearsal *r, const struct setting *setting)
+{
+	const enum treatment treatment = setting->treatment;
+	const char *type = treatment == CONDITIONS ? "a(sbbs)" : setting->type, *text;
+	_cleanup_(sd_bus_message_unrefp) sd_bus_message *m = NULL;
+	sd_bus_message *request = r->request;
+
+	if ((r->own_files && (treatment == ACCOUNT || treatment == PATH || treatment == PATHS)) ||
+	    sd_bus_get_property(unit_get_bus(), MANAGER_NAME, unit_get_path(r->s->unit),
+				treatment == CONDITIONS ? UNIT_INTERFACE : SERVICE_INTERFACE,
+				setting->name, NULL, &m, setting->type) < 0)
+		return;
+	if (treatment == ACCOUNT || treatment == PATH) {
+		if (sd_bus_message_read(m, "s", &text) > 0 && *text &&
+		    (treatment == PATH ? strcmp(text, "~") == 0 || is_local(r, text)
+				       : !unit_get_bool(r->s->unit, "DynamicUser")))
+			(void)sd_bus_message_append(request, "(sv)", setting->name, "s", text);
+		return;
+	}
+	/* After an error, the message cannot be sent. */
+	(void)sd_bus_message_open_container(request, 'r', "sv");
+	(void)sd_bus_message_append(request, "s", setting->name);
+	(void)sd_bus_message_open_container(request, 'v', type);
+	if (treatment == PLAIN) {
+		(void)sd_bus_message_copy(request, m, false);
+	} else {
+		(void)sd_bus_message_enter_container(m, 'a', NULL);
+		(void)sd_bus_message_open_container(request, 'a', type + 1);
+		copy_elements(r, treatment, m);
+		(void)sd_bus_message_close_container(request);
+	}
+	(void)sd_bus_message_close_container(request);
+	(void)sd_bus_message_close_container(request);
+}
+
+/* A real bind mount could create its mount point. */
+static void require_sources(const struct rehearsal *r)
+{
+	const char *path;
+
+	for (size_t i = 0; (path = json_string_value(json_array_get(r->sources, i))); i++)
+		if (is_local(r, path))
+			(void)sd_bus_message_append(r->request, "(sv)", "ReadOnlyPaths", "as", 1,
+						    path);
+}
+
+/* Mount points are hidden, because a disk that a failover mounts meanwhile would be writable. */
+static void add_sandbox(const struct rehearsal *r, int output)
+{
+	sd_bus_message *m = r->request;
+	char path[PATH_MAX + 1];
+
+	(void)sd_bus_message_append(m, "(sv)(sv)", "ProtectSystem", "s", "strict", "ProtectHome",
+				    "s", "read-only");
+	(void)sd_bus_message_append(m, "(sv)", "ReadOnlyPaths", "as", 2, "/run", "-/dev/shm");
+	(void)sd_bus_message_append(m, "(sv)", "TemporaryFileSystem", "a(ss)", 1, "/tmp",
+				    "mode=1777,size=16M");
+	(void)sd_bus_message_append(m, "(sv)(sv)", "NoNewPrivileges", "b", 1, "LimitFSIZE", "t",
+				    OUTPUT_MAX);
+	/* The search for included files can miss one, so even root may do little but read. */
+	(void)sd_bus_message_append(m, "(sv)(sv)(sv)(sv)", "CapabilityBoundingSet", "t",
+				    CAPABILITY(CAP_DAC_READ_SEARCH) | CAPABILITY(CAP_SETUID) |
+					    CAPABILITY(CAP_SETGID) |
+					    CAPABILITY(CAP_NET_BIND_SERVICE),
+				    "PrivateDevices", "b", 1, "ProtectKernelTunables", "b", 1,
+				    "ProtectControlGroups", "b", 1);
+	(void)sd_bus_message_append(m, "(sv)", "RestrictAddressFamilies", "(bas)", 0, 1, "AF_UNIX");
+	(void)sd_bus_message_append(m, "(sv)(sv)", "StandardOutputFileDescriptor", "h", output,
+				    "StandardErrorFileDescriptor", "h", output);
+	for (char *const *mount = r->s->mounts; *mount; mount++) {
+		(void)snprintf(path, sizeof path, "-%s", *mount);
+		(void)sd_bus_message_append(m, "(sv)", "InaccessiblePaths", "as", 1, path);
+	}
+}
+
+static void add_command(sd_bus_message *m, const json_t *command)
+{
+	const char *word;
+
+	(void)sd_bus_message_open_container(m, 'r', "sv");
+	(void)sd_bus_message_append(m, "s", "ExecStartEx");
+	(void)sd_bus_message_open_container(m, 'v', "a(sasas)");
+	(void)sd_bus_message_open_container(m, 'a', "(sasas)");
+	(void)sd_bus_message_open_container(m, 'r', "sasas");
+	(void)sd_bus_message_append(m, "s", json_string_value(json_array_get(command, 0)));
+	(void)sd_bus_message_open_container(m, 'a', "s");
+	for (size_t i = 0; (word = json_string_value(json_array_get(command, i))); i++)
+		(void)sd_bus_message_append(m, "s", word);
+	(void)sd_bus_message_close_container(m);
+	/* A failed unit would make the whole system count as degraded. */
+	(void)sd_bus_message_append(m, "as", 2, "ignore-failure", "no-env-expand");
+	for (int i = 0; i < 4; i++)
+		(void)sd_bus_message_close_container(m);
+}
+
+static bool has_job(const char *unit)
+{
+	_cleanup_(sd_bus_message_unrefp) sd_bus_message *m = NULL;
+	const char *path;
+	uint32_t id = 0;
+
+	return sd_bus_get_property(unit_get_bus(), MANAGER_NAME, unit_get_path(unit),
+				   UNIT_INTERFACE, "Job", NULL, &m, "(uo)") >= 0 &&
+	       sd_bus_message_read(m, "(uo)", &id, &path) > 0 && id;
+}
+
+/* Runs `command`, with `output` as a configuration test. systemd forgets the unit at our exit. */
+static struct outcome run_transient(struct rehearsal *r, const json_t *command, int output)
+{
+	_cleanup_(sd_bus_message_unrefp) sd_bus_message *m = NULL;
+	struct outcome outcome = {.result = ""};
+	uint64_t started_us = 0;
+	char name[64];
+
+	(void)snprintf(name, sizeof name, "holdfast-rehearsal-%d-%d.service", getpid(),
+		       output >= 0);
+	if (sd_bus_message_new_method_call(unit_get_bus(), &m, MANAGER_NAME,
+					   "/org/freedesktop/systemd1", MANAGER_NAME ".Manager",
+					   "StartTransientUnit") < 0)
+		return outcome;
+	r->request = m;
+	/* WorkingDirectory= implies a dependency, which would mount a shared disk from fstab. */
+	(void)sd_bus_message_append(m, "ss", name, "ignore-dependencies");
+	(void)sd_bus_message_open_container(m, 'a', "(sv)");
+	(void)sd_bus_message_append(m, "(sv)(sv)(sv)(sv)", "Type", "s", "oneshot", "AddRef", "b", 1,
+				    "CollectMode", "s", "inactive-or-failed", "DefaultDependencies",
+				    "b", 0);
+	(void)sd_bus_message_append(m, "(sv)(sv)(sv)", "TimeoutStartUSec", "t", TIMEOUT_US,
+				    "TimeoutStopUSec", "t", USEC_PER_SEC, "LogLevelMax", "i", 0);
+	for (size_t i = 0; i < sizeof settings / sizeof *settings; i++)
+		if (settings[i].runs & (output < 0 ? FOR_TRUE : FOR_TEST))
+			copy_setting(r, &settings[i]);
+	if (unit_get_bool(r->s->unit, "DynamicUser"))
+		(void)sd_bus_message_append(m, "(sv)", "User", "s", "nobody");
+	if (output >= 0)
+		add_sandbox(r, output);
+	else
+		require_sources(r);
+	add_command(m, command);
+	(void)sd_bus_message_close_container(m);
+	(void)sd_bus_message_append(m, "a(sa(sv))", 0);
+	if (sd_bus_call(unit_get_bus(), m, 0, NULL, NULL) < 0)
+		return outcome;
+	while (has_job(name))
+		(void)poll(NULL, 0, POLL_MS);
+	(void)sd_bus_get_property_trivial(unit_get_bus(), MANAGER_NAME, unit_get_path(name),
+					  SERVICE_INTERFACE, "ExecMainStatus", NULL, 'i',
+					  &outcome.status);
+	(void)sd_bus_get_property_trivial(unit_get_bus(), MANAGER_NAME, unit_get_path(name),
+					  SERVICE_INTERFACE, "ExecMainStartTimestampMonotonic",
+					  NULL, 't', &started_us);
+	outcome.result = unit_get_string(name, SERVICE_INTERFACE, "Result");
+	outcome.started = started_us;
+	return outcome;
+}
+
+/* ---- the two rehearsals ---- */
+
+static json_t *make_note(const struct standby *s, const char *text)
+{
+	json_t *note = make_finding(s, text, "");
+
+	(void)json_object_set_new(note, "note", json_true());
+	return note;
+}
+
+static json_t *rehearse_settings(struct rehearsal *r)
+{
+	/* From "Process Exit Codes" in systemd.exec(5). */
+	static const struct {
+		int status;
+		const char *problem;
+	} known[] = {{200, "its WorkingDirectory= cannot be entered"},
+		     {215, "its CPUAffinity= is impossible"},
+		     {216, "one of its groups is missing"},
+		     {217, "its User= is missing"},
+		     {225, "its network namespace is missing"},
+		     {226, "a path of its sandbox is missing"},
+		     {243, "one of its credentials is missing"}};
+	json_auto_t *command = json_pack("[s]", "/bin/true");
+	const struct outcome o = run_transient(r, command, -1);
+	char problem[80];
+
+	if (!*o.result)
+		return make_note(r->s, "systemd has refused the rehearsal");
+	for (size_t i = 0; i < sizeof known / sizeof *known; i++)
+		if (o.status == known[i].status)
+			return make_finding(r->s, known[i].problem, "");
+	if (strcmp(o.result, "success") == 0 && !o.started)
+		return make_finding(r->s, "one of its conditions is not met", "");
+	(void)snprintf(problem, sizeof problem, "systemd cannot start it (%s, status %d)", o.result,
+		       o.status);
+	return strcmp(o.result, "success") != 0 || o.status ? make_finding(r->s, problem, "")
+							    : NULL;
+}
+
+static bool has_address(const char *text, const char *address)
+{
+	for (const char *at = text; (at = strstr(at, address)); at++)
+		if ((at == text || !isxdigit((unsigned char)at[-1])) &&
+		    !isxdigit((unsigned char)at[strlen(address)]))
+			return true;
+	return false;
+}
+
+/* Returns whether the output blames the sandbox, or an address or a disk of the group. */
+static bool is_excused(const struct rehearsal *r, const char *output)
+{
+	_cleanup_free_ char *copy = check_alloc(strdup(output));
+	char *rest = copy, *word, real[PATH_MAX];
+	const json_t *address;
+
+	if (strstr(output, strerror(EROFS)) || strstr(output, strerror(EADDRNOTAVAIL)) ||
+	    (r->provided && strstr(output, strerror(ENOENT))))
+		return true;
+	field_each (address, r->s->context, "addresses")
+		if (has_address(output, json_string_value(address)))
+			return true;
+	while ((word = strsep(&rest, " \t\n\"'`=<>,;:()[]")))
+		if (*word == '/' && !local_path_resolve(r->s->mounts, word, real))
+			return true;
+	return false;
+}
+
+static json_t *rehearse_test(struct rehearsal *r, const json_t *command, uid_t writer)
+{
+	const struct passwd *user =
+		getpwnam(unit_get_string(r->s->unit, SERVICE_INTERFACE, "User"));
+	_cleanup_close_ int output = file_create_memfd("test", "", 0);
+	_cleanup_free_ char *text = NULL;
+	struct outcome o;
+	size_t n;
+
+	if (writer != ROOT_ONLY &&
+	    (!user || writer != user->pw_uid || unit_get_bool(r->s->unit, "DynamicUser")))
+		return make_note(r->s, "its configuration is not tested, because another account "
+				       "can change it");
+	if (output < 0 || r->own_files)
+		return NULL;
+	o = run_transient(r, command, output);
+	if (strcmp(o.result, "timeout") == 0)
+		return make_finding(r->s, "the test of its configuration hangs", "");
+	if (!o.started || (o.status >= EXIT_SYSTEMD_MIN && o.status != UINT8_MAX) ||
+	    lseek(output, 0, SEEK_SET) < 0 || file_read_all(output, OUTPUT_MAX, &text, &n) < 0)
+		return make_note(r->s, "the test of its configuration cannot be run");
+	if (o.status == 0 || is_excused(r, text))
+		return NULL;
+	return make_finding(r->s, "its configuration fails the test",
+			    text + (n > DETAIL_MAX ? n - DETAIL_MAX : 0));
+}
+
+json_t *rehearse_start(const struct standby *s, const struct manifest *manifest)
+{
+	const json_t *test = field_get_array(s->profile, "test");
+	json_auto_t *created = json_array(), *sources = json_array();
+	struct rehearsal r = {.s = s,
+			      .provided = field_get_bool(s->context, "provided"),
+			      .created = created,
+			      .sources = sources};
+	json_t *finding;
+
+	/* The check of prerequisites reports a unit that is missing. */
+	if (!is_loaded(s->unit))
+		return NULL;
+	inspect_file_view(&r);
+	finding = check_requirements(&r) ?: rehearse_settings(&r);
+	if (finding || !json_array_size(test))
+		return finding;
+	return rehearse_test(&r, test, manifest->writer);
+}

@@ -1,0 +1,428 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * `holdfast service add` and `service remove`. holdfast-tool computes the new configuration (the
+ * plan; cli/service/node/plan.c), and `config apply` installs it on all nodes or on none.
+ */
+#include "cli/call.h"
+#include "cli/commands/change.h"
+#include "cli/commands/config.h"
+#include "cli/service/service.h"
+#include "cli/text.h"
+#include "cli/tool.h"
+#include "include/ipc/volume.h"
+#include "include/status.h"
+#include "lib/util/dialog.h"
+#include "lib/util/parse.h"
+
+#include <errno.h>
+#include <string.h>
+
+#define START_TIMEOUT_US (300 * USEC_PER_SEC)
+
+#define ISOLATION_LIMITS                                                                           \
+	"Isolation makes the kernel block the service's network traffic when its node loses\n"     \
+	"quorum. It does not cover work that other programs do for the service, such as a\n"       \
+	"container engine or a relay behind a Unix socket, or a virtual machine that is paused.\n" \
+	"See \"Isolation\" in the manual's guarantees.\n"
+
+#define CLONE_OFFER                                                                       \
+	"With only an arbiter, both nodes could run the service at once. A stateless\n"   \
+	"service can run on both nodes as a clone, so that only the address moves. For\n" \
+	"any other service, add a witness first: run 'holdfast node add' here, and\n"     \
+	"'holdfast join --witness' on a third machine.\n"
+
+static void parse_unit_name(struct cli *cli, const char *name, char ret[static SERVICE_UNIT_SIZE])
+{
+	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+				      "0123456789:-_.\\@";
+	static const char *const types[] = {".service", ".socket", ".timer",  ".path",
+					    ".mount",	".swap",   ".target", ".automount"};
+	const char *suffix = ".service";
+
+	for (size_t i = 0; i < sizeof types / sizeof *types; i++)
+		if (strcmp(strrchr(name, '.') ?: "", types[i]) == 0)
+			suffix = "";
+	if (!*name || name[strspn(name, allowed)] ||
+	    snprintf(ret, SERVICE_UNIT_SIZE, "%s%s", name, suffix) >= SERVICE_UNIT_SIZE)
+		cli_usage_error(cli, "'%s' is not the name of a systemd unit", name);
+}
+
+/* Returns the names of the units on the command line. */
+static json_t *begin_command(struct service *s, const struct cli_args *args)
+{
+	json_t *names = json_array();
+	char unit[SERVICE_UNIT_SIZE] = "";
+
+	parse_unit_name(s->cli, args->arg[0], s->name);
+	for (size_t i = 0; i < CLI_ARGS_MAX && args->arg[i]; i++) {
+		parse_unit_name(s->cli, args->arg[i], unit);
+		(void)json_array_append_new(names, json_string(unit));
+	}
+	s->unit = s->name;
+	if (!s->options)
+		cli_usage_error(s->cli, "the options must be valid UTF-8");
+	call_redirect_to_member(s->cli, s->cli->err);
+	s->old_text = config_fetch_text(s->cli);
+	return names;
+}
+
+/* Has every node validate the plan, and refuses a plan that needs a cluster stop. */
+static void validate_plan(struct service *s)
+{
+	const json_t *result = service_apply_text(s->cli, field_get_string(s->plan, "text"),
+						  "--dry-run", PRINT_ON_FAILURE);
+	const json_t *reason;
+
+	if (!result)
+		cli_fail_exit(s->cli, s->cli->failure ?: CLI_FAILED, "NotApplied",
+			      "the nodes did not accept the new configuration");
+	field_each (reason, result, "restart")
+		text_printf(s->cli->err, "  %s\n", json_string_value(reason));
+	if (json_array_size(field_get_array(result, "restart")))
+		cli_fail_exit(s->cli, CLI_FAILED, "NeedsClusterStop",
+			      "nothing was changed, because this change is not possible while the "
+			      "cluster runs. See \"Changes that need a cluster stop\" in the "
+			      "service guide");
+}
+
+/* Prints the plan without the configuration text, which may contain secrets. */
+static enum cli_exit print_json_result(const struct service *s, bool applied, const char *node)
+{
+	static const char *const internal[] = {"text",	   "needs",	   "monitor",
+					       "parkable", "mount_points", "resources",
+					       "stem",	   "volume_group", "protected"};
+	json_t *result = json_deep_copy(s->plan), *volumes = json_array(), *replica;
+	size_t k;
+
+	for (size_t i = 0; i < sizeof internal / sizeof *internal; i++)
+		(void)json_object_del(result, internal[i]);
+	json_array_foreach (s->replicas, k, replica) {
+		(void)json_array_append_new(
+			volumes,
+			json_pack("{s:O, s:O}", "volume", json_object_get(replica, "volume"),
+				  "directory", json_object_get(replica, "directory")));
+	}
+	(void)json_object_set_new(result, "volumes", volumes);
+	(void)json_object_update_new(result,
+				     json_pack("{s:s, s:b, s:s*, s:O*}", "unit", s->unit, "applied",
+					       applied, "node", node, "local_data", s->data));
+	return cli_print_json(s->cli, result);
+}
+
+/* ---- service add ---- */
+
+/* Adds a boolean key that version 0.9.0 lacks to the plan, if all nodes accept it. */
+static void plan_new_key(struct service *s, const char *key)
+{
+	const json_t *plan = s->plan;
+
+	(void)json_object_set_new(s->options, key, json_true());
+	service_make_plan(s, "add-service");
+	if (service_can_use_new_keys(s))
+		return;
+	text_printf(s->cli->err,
+		    "The key %s is left out. Set it when all nodes are online and upgraded.\n",
+		    key);
+	(void)json_object_del(s->options, key);
+	s->plan = plan;
+}
+
+/*
+ * Asks for consent if the cluster can protect the service only in a way that was not requested.
+ * --yes does not answer this question, because it needs knowledge of the service.
+ */
+static void offer_protection(const struct service *s)
+{
+	struct cli *cli = s->cli;
+
+	if (field_equals(s->plan, "needs", "isolate")) {
+		text_printf(cli->err, "The cluster has neither fencing nor watchdogs.\n");
+		fputs(ISOLATION_LIMITS, cli->err);
+		confirm_prompt(cli, "--isolate", "Protect the service by isolation");
+	} else if (field_equals(s->plan, "needs", "clone")) {
+		fputs(CLONE_OFFER, cli->err);
+		confirm_prompt(cli, "--clone", "Run the service on both nodes");
+	}
+}
+
+static void print_plan(const struct service *s, FILE *out)
+{
+	static const char *const texts[][2] = {
+		{"isolation", "the kernel blocks its network traffic when its node loses quorum"},
+		{"watchdog", "the watchdog resets a node that cannot stop it in time"},
+		{"fencing", "a failed node is fenced before another node starts it"},
+		{"clone", "none is needed; it runs on all nodes, and only the address moves"},
+		{"none", "none; nothing prevents a second instance"}};
+	bool clone = field_equals(s->plan, "protection", "clone");
+	const json_t *entry;
+
+	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+		if (field_equals(s->plan, "protection", texts[i][0]))
+			text_printf(out, "Protection of %s: %s.\n", s->unit, texts[i][1]);
+	if (field_get_bool(s->options, "read_only_shares"))
+		text_printf(out, "Network file systems will be read-only for it.\n");
+	else if (field_equals(s->plan, "protection", "isolation") &&
+		 !field_get_bool(s->plan, "protected"))
+		text_printf(
+			out,
+			"While it can write to a network file system, a takeover needs fencing.\n");
+	if (json_array_size(field_get_array(s->plan, "nodes")) < 2)
+		text_printf(out, "No other node can take it over.\n");
+	else
+		text_printf(out, "A failover takes about %s%s%s.\n",
+			    text_duration(field_get_int(s->plan, "failover_us")),
+			    field_get_bool(s->plan, "waits_for_watchdog")
+				    ? " (the cluster waits for watchdogs)"
+				    : "",
+			    clone ? "" : ", plus the time that the service needs to start");
+	if (s->running_on)
+		text_printf(out, "It runs on %s, and %s.\n", s->running_on,
+			    service_needs_restart(s) ? "will be restarted once to isolate it"
+						     : "will be adopted there");
+	field_each (entry, s->resolved, "units")
+		if (!field_equals(entry, "unit", s->unit))
+			text_printf(out, "%s will move with it.\n",
+				    field_get_string(entry, "unit"));
+	field_each (entry, s->resolved, "shared")
+		text_printf(out, "It requires %s, which will not move with it.\n",
+			    json_string_value(entry));
+	for (size_t i = 0; (entry = json_array_get(s->data, i)); i++)
+		text_printf(out, "Each node keeps its own %s.\n", json_string_value(entry));
+	service_print_replicas(s, out);
+	if (s->joins_group && !field_get_bool(s->plan, "protected"))
+		text_printf(
+			out,
+			"It joins group %s, which is interrupted if the service fails to start.\n",
+			field_get_string(s->plan, "group"));
+}
+
+/* Returns the URL of --check, or NULL after storing another kind of value in `s`. */
+static const char *read_check_option(struct service *s, const char *value)
+{
+	const char *colon = value ? strchrnul(value, ':') : NULL;
+	uint64_t port = 0;
+	char name[16];
+
+	s->unchecked = value && strcmp(value, "none") == 0;
+	if (!value || s->unchecked || strstr(value, "://"))
+		return s->unchecked ? NULL : value;
+	(void)snprintf(name, sizeof name, "%.*s", (int)(colon - value), value);
+	if (!dialog_find_protocol(name) ||
+	    (*colon && parse_u64(colon + 1, 1, UINT16_MAX, &port) < 0))
+		cli_usage_error(
+			s->cli,
+			"--check needs a URL, a protocol such as smtp or smtp:587, or none");
+	s->check = json_pack("{s:s, s:o*}", "protocol", name, "port",
+			     port ? json_integer((json_int_t)port) : NULL);
+	return NULL;
+}
+
+static void read_add_options(struct service *s, const struct cli_args *args)
+{
+	const char *disk = cli_option_value(args, "disk");
+	bool isolate = cli_has_option(args, "isolate"), clone = cli_has_option(args, "clone");
+
+	s->mount_point = cli_option_value(args, "mount-point");
+	s->local_data = cli_has_option(args, "local-data");
+	s->timeout_us = cli_option_duration_us(s->cli, args, "timeout", START_TIMEOUT_US);
+	if (!disk != !s->mount_point)
+		cli_usage_error(s->cli, "--disk and --mount-point must be given together");
+	if (clone && (isolate || disk || !cli_has_option(args, "address")))
+		cli_usage_error(s->cli,
+				"--clone needs --address, and excludes --isolate and --disk");
+	s->replicas = cli_has_option(args, "replicate") ? json_array() : NULL;
+	if (s->replicas && (clone || disk))
+		cli_usage_error(s->cli, "--replicate excludes --clone and --disk");
+	if (!s->replicas &&
+	    (cli_has_option(args, "from") || cli_has_option(args, "size") ||
+	     cli_has_option(args, "volume-group") || cli_has_option(args, "empty-disk")))
+		cli_usage_error(s->cli,
+				"--from, --size, --volume-group and --empty-disk need --replicate");
+	s->options = json_pack("{s:O*, s:s?, s:s?, s:s?, s:s?, s:s}", "replicas", s->replicas,
+			       "address", cli_option_value(args, "address"), "disk", disk,
+			       "mount_point", s->mount_point, "check",
+			       read_check_option(s, cli_option_value(args, "check")), "mode",
+			       isolate ? "isolate"
+			       : clone ? "clone"
+				       : "");
+}
+
+enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
+{
+	struct service s = {.cli = cli, .data = json_array(), .instances = json_array()};
+	FILE *out = cli_progress_stream(cli);
+	size_t preparations;
+
+	read_add_options(&s, args);
+	service_resolve_units(&s, begin_command(&s, args));
+	service_make_plan(&s, "add-service");
+	if (s.replicas) {
+		service_plan_replicas(&s, args);
+		service_make_plan(&s, "add-service"); /* now with the directories */
+	} else {
+		service_refuse_unused_volumes(&s);
+	}
+	service_check_nodes(&s);
+	service_make_plan(&s, "add-service"); /* now with the units' timeouts */
+	if (!cli_has_option(args, "timeout"))
+		s.timeout_us += 2 * (uint64_t)field_get_int(s.options, "start_limit_us");
+	validate_plan(&s);
+	if (field_get_bool(s.plan, "isolated") && !s.needs_host_mounts &&
+	    !field_get_bool(s.plan, "protected")) /* K24 */
+		plan_new_key(&s, "read_only_shares");
+	if (s.local_data)
+		plan_new_key(&s, "local_data");
+	offer_protection(&s);
+	print_plan(&s, out);
+	preparations = service_print_preparations(&s, out);
+	fflush(out);
+	if (cli_has_option(args, "dry-run") && cli->json)
+		return print_json_result(&s, false, s.running_on);
+	if (cli_has_option(args, "dry-run")) {
+		text_printf(cli->out, "All checks passed. Nothing was changed.\n");
+		return CLI_OK;
+	}
+	if (service_needs_restart(&s) || s.replicas)
+		confirm_unless_yes(cli, args, "Add and restart %s", s.unit);
+	else if (preparations || (s.joins_group && cli->interactive))
+		confirm_unless_yes(cli, args, "Add %s", s.unit);
+	service_carry_out_plan(&s);
+	if (cli->json)
+		return print_json_result(&s, true, s.node);
+	text_printf(cli->out, "%s runs on %s, in group %s.\n", s.unit, s.node,
+		    field_get_string(s.plan, "group"));
+	return CLI_OK;
+}
+
+/* ---- service remove ---- */
+
+static void apply_removal(const struct service *s)
+{
+	if (!service_is_config_active(s->cli, s->old_text))
+		cli_fail_exit(s->cli, CLI_FAILED, "Conflict",
+			      "the configuration has changed meanwhile. Repeat this command");
+	if (!service_apply_text(s->cli, field_get_string(s->plan, "text"), "--stop-groups",
+				PRINT_ON_FAILURE))
+		cli_fail_exit(s->cli, s->cli->failure ?: CLI_FAILED, "NotApplied",
+			      "the new configuration was not confirmed. Check: holdfast status");
+}
+
+/* A worker starts at boot only through its umbrella, so the advice names that too. */
+static void print_disabled_units(const struct service *s)
+{
+	struct cli quiet = cli_copy_quiet(s->cli);
+	const struct service asking = {.cli = &quiet};
+	const json_t *unit, *resolved = service_run_step(
+				    &asking, s->cli->host, s->unit, "resolve",
+				    json_pack("{s:O}", "units", json_object_get(s->plan, "units")));
+
+	fputs("It stays disabled on all nodes. To run it without the cluster, on one node:\n"
+	      "  systemctl enable --now",
+	      s->cli->out);
+	field_each (unit, resolved, "umbrellas")
+		text_printf(s->cli->out, " %s", json_string_value(unit));
+	field_each (unit, s->plan, "units")
+		text_printf(s->cli->out, " %s", json_string_value(unit));
+	fputc('\n', s->cli->out);
+}
+
+static void print_kept_volumes(const struct service *s)
+{
+	json_t *replica;
+	size_t i;
+
+	json_array_foreach (s->replicas, i, replica) {
+		const char *volume = field_get_string(replica, "volume");
+
+		text_printf(s->cli->out,
+			    "Its data stay on volume %s, and it starts only while " VOLUME_DEVICES
+			    "%s\n"
+			    "is mounted on %s. See: systemctl cat %s\n",
+			    volume, volume, field_get_string(replica, "directory"), s->unit);
+	}
+}
+
+/* Undoes a `service add --replicate` that was killed. Returns false if there is nothing to undo. */
+static bool undo_unfinished_copy(struct service *s, const struct cli_args *args)
+{
+	json_t *nodes = json_array();
+	const json_t *status = call_get_status(s->cli), *node;
+	bool unfinished = false;
+
+	for (size_t i = 0; i < json_array_size(s->replicas); i++)
+		unfinished |= !field_get_bool(json_array_get(s->replicas, i), "in_use");
+	if (!unfinished)
+		return false;
+	if (service_has_moved_data(s))
+		cli_fail_exit(
+			s->cli, CLI_FAILED, "NotChanged",
+			"the data of %s are on its volumes, and the originals may be outdated. To "
+			"use the volumes, repeat 'holdfast service add' with --replicate",
+			s->unit);
+	field_each (node, status, "nodes")
+		if (field_get_bool(node, "can_host"))
+			(void)json_array_append(nodes, json_object_get(node, "name"));
+	s->plan = json_pack("{s:o}", "nodes", nodes);
+	text_printf(cli_progress_stream(s->cli),
+		    "An unfinished copy of the data of %s will be deleted.\n", s->unit);
+	if (cli_has_option(args, "dry-run"))
+		return true;
+	confirm_unless_yes(s->cli, args, "Delete it");
+	service_abandon_copies(s);
+	service_delete_copies(s);
+	if (s->problems)
+		cli_flush_and_exit(s->cli, CLI_FAILED);
+	text_printf(
+		cli_progress_stream(s->cli),
+		"The original data are unchanged. If the copy has stopped or disabled %s, start it "
+		"again.\n",
+		s->unit);
+	return true;
+}
+
+/* The volumes carry the name of the unit that does the work, of which s->name may be an alias. */
+static void find_volumes_of_service(struct service *s, json_t *names)
+{
+	struct cli quiet = cli_copy_quiet(s->cli);
+	const json_t *resolved =
+		service_run_step(&(struct service){.cli = &quiet}, s->cli->host, s->name, "resolve",
+				 json_pack("{s:O}", "units", names));
+
+	s->unit =
+		*field_get_string(resolved, "main") ? field_get_string(resolved, "main") : s->name;
+	service_find_copies(s);
+	s->unit = json_array_size(s->replicas) ? s->unit : s->name;
+	(void)json_object_set(s->options, "replicas", s->replicas);
+}
+
+enum cli_exit cli_service_remove(struct cli *cli, const struct cli_args *args)
+{
+	bool dry_run = cli_has_option(args, "dry-run");
+	struct service s = {.cli = cli, .options = json_object(), .replicas = json_array()};
+	json_t *names = begin_command(&s, args);
+
+	find_volumes_of_service(&s, names);
+	if (undo_unfinished_copy(&s, args))
+		return cli->json ? print_json_result(&s, false, NULL) : CLI_OK;
+	service_make_plan(&s, "remove-service");
+	validate_plan(&s);
+	text_printf(
+		cli_progress_stream(cli),
+		field_get_bool(s.plan, "removes_group")
+			? "%s will be stopped, and group %s removed with its address.\n"
+			: "%s will be stopped and removed. The rest of group %s will restart.\n",
+		s.unit, field_get_string(s.plan, "group"));
+	fflush(NULL);
+	if (!dry_run) {
+		confirm_unless_yes(cli, args, "Remove %s", s.unit);
+		apply_removal(&s);
+	}
+	if (cli->json)
+		return print_json_result(&s, !dry_run, NULL);
+	text_printf(cli->out, dry_run ? "%s was not changed.\n" : "%s was removed.\n", s.unit);
+	if (!dry_run) {
+		print_disabled_units(&s);
+		print_kept_volumes(&s);
+	}
+	return CLI_OK;
+}

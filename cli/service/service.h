@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_CLI_SERVICE_SERVICE_H
+#define HF_CLI_SERVICE_SERVICE_H
+
+/*
+ * The parts of `holdfast service add` (docs/design/applications.md). service.c has the commands and
+ * the plan, service_nodes.c inspects and prepares the nodes, service_disk.c deals with the shared
+ * disk, service_replicas.c and service_migrate.c with --replicate, and service_start.c follows the
+ * start.
+ */
+
+#include "cli/cli.h"
+#include "lib/util/time.h"
+
+#define SERVICE_UNIT_SIZE 256
+#define SERVICE_LINE_SIZE 600
+
+#define SERVICE_OTHER_PROTECTION "Set up fencing or watchdogs, and leave out --isolate"
+
+struct service {
+	struct cli *cli;
+	char name[SERVICE_UNIT_SIZE]; /* the first unit as the administrator has named it */
+	const char *unit;	      /* the unit that does the work for that name */
+	const json_t *resolved;	      /* the output of the step "resolve" */
+	const char *old_text;	      /* the configuration from which the plan was made */
+	const char *new_text;	      /* the configuration with the service; NULL before that */
+	const char *mount_point;      /* of the disk to add, or NULL */
+	json_t *options;	      /* the input of the plan */
+	const json_t *plan;
+	json_t *check;	 /* the protocol and port of --check, or NULL */
+	bool unchecked;	 /* --check none */
+	bool local_data; /* --local-data */
+
+	/*
+	 * The directories of --replicate, or NULL. Each is {"directory", "volume", "bytes",
+	 * "exists", "complete", "since", "contents"}. The last has an entry for each node.
+	 */
+	json_t *replicas;
+	const char *replica_nodes[2];
+	size_t source; /* the index of the node whose data count */
+	const char *volume_group, *empty_disk;
+	bool chooses_directories; /* The search for data must not resolve an account's links. */
+	bool lacks_group[2];	  /* The volume group must be created on `empty_disk`. */
+
+	/* What the inspection of the nodes has found. */
+	bool joins_group;	/* the address belongs to a group that already runs */
+	bool had_leak;		/* that group had a leak before */
+	bool needs_host_mounts; /* a node cannot give the unit its own mount namespace */
+	const char *running_on; /* the node whose running instance is kept, or NULL */
+	const char *advice;	/* from the application's profile, or NULL */
+	json_t *data;		/* the paths that stay behind when the service moves */
+	/* Each unit on each node, as {"node", "unit", "launcher", "running", "disable", "stop"}. */
+	json_t *instances;
+	unsigned int problems;
+
+	ha_time began;	     /* when the command began to change the nodes */
+	uint64_t timeout_us; /* for the start */
+	const char *node;    /* where the service has started, or NULL */
+	bool interrupted;
+	bool stopped_group; /* --replicate has stopped the group of a protected service */
+	char failure[SERVICE_LINE_SIZE];
+};
+
+/* ---- service_step.c ---- */
+
+/* Replaces s->plan with the output of holdfast-tool's `subcommand`. Exits on an error. */
+void service_make_plan(struct service *s, const char *subcommand);
+/*
+ * Runs another holdfast command with --json, and returns its output. On a failure, returns NULL;
+ * the message of that command is in `err`.
+ */
+json_t *service_run_command(struct cli *cli, const char *const words[], FILE *err);
+/* When the messages of `config apply` are printed. */
+enum apply_output {
+	PRINT_ALWAYS,
+	PRINT_ON_FAILURE, /* It would warn that a removal reverts the last change. */
+	PRINT_NEVER,	  /* A refusal is expected from older nodes, and the caller explains it. */
+};
+/* Runs `config apply` with one `option`, or NULL. Returns as service_run_command() does. */
+json_t *service_apply_text(struct cli *cli, const char *text, const char *option,
+			   enum apply_output output);
+bool service_is_config_active(struct cli *cli, const char *expected);
+/* Returns whether the plan's keys are known to be accepted by every node. */
+bool service_can_use_new_keys(const struct service *s);
+
+/*
+ * Calls UnitStep, and takes ownership of `input`, which may be NULL. Returns the step's output, or
+ * NULL after printing the error.
+ */
+const json_t *service_run_step(const struct service *s, const char *node, const char *unit,
+			       const char *step, json_t *input);
+/* A signal stays pending until the next safe point, and cannot interrupt the undoing. */
+void service_defer_signals(void);
+/* Returns true, with s->failure, if a signal has asked the command to end. */
+bool service_is_interrupted(struct service *s);
+
+/* ---- service_nodes.c ---- */
+
+/* Sets s->resolved and s->unit for the array `names`. Exits on an error. */
+void service_resolve_units(struct service *s, json_t *names);
+/* Inspects all nodes. Prints their problems and exits if there are any. */
+void service_check_nodes(struct service *s);
+/*
+ * Adds the service's data on the node to s->data, and reports a restart policy of its containers in
+ * s->problems. Returns false if the node cannot tell.
+ */
+bool service_find_data(struct service *s, const char *node);
+/* Prints s->data, and the ways to keep it. */
+void service_print_data_advice(const struct service *s);
+/* Prints the changes that service_prepare_nodes() would make, and returns their number. */
+size_t service_print_preparations(const struct service *s, FILE *out);
+/* Disables the units and stops the surplus instances. Returns false with s->failure. */
+bool service_prepare_nodes(struct service *s);
+/* Enables and starts what was enabled and ran before. The cluster must not manage the units. */
+void service_restore_nodes(const struct service *s);
+bool service_group_has_leak(const struct service *s, const json_t *status);
+
+/* ---- service_disk.c ---- */
+
+/*
+ * Reports in s->problems the files that the disk would hide, and the accounts whose IDs differ. For
+ * data that still need a disk, it only prints those accounts.
+ */
+void service_check_disk(struct service *s);
+/* Prints the commands that move s->data to a shared disk. */
+void service_print_disk_advice(const struct service *s);
+
+/* ---- service_replicas.c ---- */
+
+/* Fills in s->replicas and the fields that follow it. Exits if they cannot be replicated. */
+void service_plan_replicas(struct service *s, const struct cli_args *args);
+void service_print_replicas(const struct service *s, FILE *out);
+/* Lists in s->replicas the volumes that were created for s->unit, with "in_use". */
+void service_find_copies(struct service *s);
+/* For a command without --replicate: exits if the unit's data were moved to a volume earlier. */
+void service_refuse_unused_volumes(struct service *s);
+/* Returns the notes of a volume that was created for the unit, or NULL. The caller owns them. */
+json_t *service_read_volume_notes(const json_t *volume, const char *unit);
+
+/* ---- service_migrate.c: a bool result is false with s->failure ---- */
+
+/* Creates the volumes, and runs the first pass of the copy. */
+bool service_copy_while_running(struct service *s);
+/* Guards the stopped units, copies the rest, renames the originals, and plans again. */
+bool service_switch_to_volumes(struct service *s);
+/* Returns whether a volume may have newer data than its original. */
+bool service_has_moved_data(const struct service *s);
+/* Ends the incomplete copies and removes their guards, so that the service can start again. */
+void service_abandon_copies(struct service *s);
+/* Deletes the volumes of those copies. Counts in s->problems the volumes that are left. */
+void service_delete_copies(struct service *s);
+
+/* ---- service_start.c ---- */
+
+bool service_needs_restart(const struct service *s);
+/* Carries out the plan until the service answers. Undoes all changes and exits on a failure. */
+void service_carry_out_plan(struct service *s);
+
+#endif

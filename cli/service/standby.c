@@ -1,0 +1,298 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * `holdfast service check` and `service sync`. Each standby compares itself with the owner and
+ * fetches the files itself (cli/service/node/standby.c), so no content passes through this command.
+ */
+#include "cli/call.h"
+#include "cli/commands/change.h"
+#include "cli/service/service.h"
+#include "cli/text.h"
+#include "include/status.h"
+
+#include <string.h>
+
+struct survey {
+	struct service service;
+	const json_t *group;
+	json_t *units; /* the names of the service's units */
+	/* The pages of "check-standby" for each unit on each standby, with "node" and "unit". */
+	json_t *reports;
+	unsigned int unchecked; /* how many of those are missing */
+};
+
+/* `name` is that of a unit, or the name under which `service add` has added it. */
+static bool is_named(const json_t *resource, const char *name)
+{
+	const char *unit = field_get_string(resource, "provides");
+	const char *own = field_get_string(resource, "name");
+	size_t n = strlen(name);
+
+	return (strncmp(unit, name, n) == 0 && (!unit[n] || strcmp(unit + n, ".service") == 0)) ||
+	       (strncmp(own, name, n) == 0 && strcmp(own + n, "-service") == 0);
+}
+
+static void find_units(struct survey *v, const char *name)
+{
+	struct cli *cli = v->service.cli;
+	const json_t *status, *resource;
+	bool is_group;
+
+	call_redirect_to_member(cli, cli->err);
+	status = call_get_status(cli);
+	v->group = field_find_by_name(status, "groups", name);
+	is_group = v->group;
+	field_each (resource, status, "resources") {
+		const char *unit = field_get_string(resource, "provides");
+
+		if (!field_equals(resource, "type", "systemd") ||
+		    strcmp(strrchr(unit, '.') ?: "", ".service") != 0 ||
+		    !(is_group ? field_equals(resource, "group", name)
+			       : !v->group && is_named(resource, name)))
+			continue;
+		v->group =
+			field_find_by_name(status, "groups", field_get_string(resource, "group"));
+		(void)json_array_append_new(v->units, json_string(unit));
+	}
+	if (!json_array_size(v->units))
+		cli_fail_exit(
+			cli, CLI_FAILED, "NoSuchService",
+			"%s is neither a service unit of the cluster nor a group with one. To "
+			"list the resources: holdfast resource list",
+			name);
+	if (!field_equals(v->group, "status", "Online"))
+		cli_fail_exit(cli, CLI_FAILED, "NotOnline",
+			      "group %s is not online, so it has no owner to compare with",
+			      field_get_string(v->group, "name"));
+}
+
+static void ask_standby(struct survey *v, const char *node, const char *unit, json_t *input)
+{
+	json_int_t offset = 0;
+
+	do {
+		json_t *report;
+
+		(void)json_object_set_new(input, "offset", json_integer(offset));
+		report = json_deep_copy(service_run_step(&v->service, node, unit, "check-standby",
+							 json_incref(input)));
+		offset = field_get_int(report, "next");
+		if (!field_get_bool(report, "compared")) {
+			text_printf(v->service.cli->err, "%s: cannot compare %s with %s.\n", node,
+				    unit, field_get_string(v->group, "current"));
+			v->unchecked++;
+		}
+		if (json_object_update_new(report, json_pack("{s:s, s:s, s:[]}", "node", node,
+							     "unit", unit, "ids")) == 0)
+			(void)json_array_append_new(v->reports, report);
+	} while (offset);
+}
+
+static struct survey survey_standbys(struct cli *cli, const char *name, json_t *input)
+{
+	struct survey v = {.service.cli = cli, .units = json_array(), .reports = json_array()};
+	const json_t *node;
+
+	find_units(&v, name);
+	field_each (node, v.group, "nodes")
+		for (size_t i = 0; i < json_array_size(v.units); i++)
+			if (!field_equals(v.group, "current", json_string_value(node)))
+				ask_standby(&v, json_string_value(node),
+					    json_string_value(json_array_get(v.units, i)), input);
+	return v;
+}
+
+/* Leaves out the ID, which is derived from the contents of files. */
+static json_t *finding_to_json(const json_t *report, const json_t *finding)
+{
+	json_t *result = json_deep_copy(finding);
+
+	(void)json_object_del(result, "id");
+	(void)json_object_update_new(result, json_pack("{s:s, s:s}", "node",
+						       field_get_string(report, "node"), "unit",
+						       field_get_string(report, "unit")));
+	return result;
+}
+
+/* ---- service check ---- */
+
+static void print_finding(const json_t *finding, FILE *out)
+{
+	_cleanup_free_ char *detail = strdup(field_get_string(finding, "detail"));
+	char *rest = detail;
+
+	text_printf(out, "%s: %s%s\n", field_get_string(finding, "node"),
+		    field_get_string(finding, "text"),
+		    field_get_bool(finding, "accepted") ? " (accepted)" : "");
+	while (rest && *rest)
+		text_printf(out, "  %s\n", strsep(&rest, "\n"));
+}
+
+/* The owner stores them too, because it will be a standby after a move. */
+static void accept_findings(struct survey *v, const json_t *report)
+{
+	const json_t *node;
+
+	field_each (node, v->group, "nodes")
+		if (json_array_size(field_get_array(report, "ids")) &&
+		    !service_run_step(&v->service, json_string_value(node),
+				      field_get_string(report, "unit"), "accept-findings",
+				      json_pack("{s:O}", "ids", json_object_get(report, "ids"))))
+			v->unchecked++;
+}
+
+enum cli_exit cli_service_check(struct cli *cli, const struct cli_args *args)
+{
+	struct survey v = survey_standbys(cli, args->arg[0], json_object());
+	json_t *all = json_array(), *report;
+	FILE *out = cli_progress_stream(cli);
+	const json_t *finding;
+	size_t i, open = 0;
+
+	json_array_foreach (v.reports, i, report) {
+		field_each (finding, report, "findings") {
+			(void)json_array_append_new(all, finding_to_json(report, finding));
+			if (!cli->json || cli_has_option(args, "accept"))
+				print_finding(json_array_get(all, json_array_size(all) - 1), out);
+			if (field_get_bool(finding, "accepted") ||
+			    field_equals(finding, "kind", "note"))
+				continue;
+			(void)json_array_append(json_object_get(report, "ids"),
+						json_object_get(finding, "id"));
+			open++;
+		}
+	}
+	fflush(out);
+	if (open && cli_has_option(args, "accept")) {
+		confirm_unless_yes(cli, args, "Accept these findings");
+		json_array_foreach (v.reports, i, report) {
+			accept_findings(&v, report);
+		}
+		open = 0;
+	}
+	if (cli->json)
+		(void)cli_print_json(cli, json_pack("{s:s, s:o, s:b}", "owner",
+						    field_get_string(v.group, "current"),
+						    "findings", all, "complete", !v.unchecked));
+	else if (open)
+		text_printf(out,
+			    "To copy the files from %s: holdfast service sync %s\n"
+			    "To keep things as they are: holdfast service check %s --accept\n",
+			    field_get_string(v.group, "current"), args->arg[0], args->arg[0]);
+	else if (!v.unchecked)
+		text_printf(out, "The standbys of %s have no unaccepted findings.\n", args->arg[0]);
+	return open || v.unchecked ? CLI_FAILED : CLI_OK;
+}
+
+/* ---- service sync ---- */
+
+static json_t *read_paths(struct cli *cli, const struct cli_args *args)
+{
+	json_t *paths = json_array();
+
+	for (size_t i = 1; i < CLI_ARGS_MAX && args->arg[i]; i++) {
+		size_t n = strlen(args->arg[i]);
+
+		if (*args->arg[i] != '/' ||
+		    json_array_append_new(
+			    paths, json_stringn(args->arg[i], n - (args->arg[i][n - 1] == '/'))) <
+			    0)
+			cli_usage_error(cli, "'%s' is not a full path", args->arg[i]);
+	}
+	return paths;
+}
+
+/* Prints the changes, and adds their "ids" to each report. Two units may share a file. */
+static json_t *preview_changes(const struct survey *v, bool named, FILE *out)
+{
+	json_t *changes = json_array(), *seen = json_object(), *report;
+	const json_t *finding;
+	char key[200];
+	size_t i;
+
+	json_array_foreach (v->reports, i, report) {
+		json_t *ids = json_object_get(report, "ids");
+
+		field_each (finding, report, "findings") {
+			(void)snprintf(key, sizeof key, "%s %s", field_get_string(report, "node"),
+				       field_get_string(finding, "id"));
+			if ((field_get_bool(finding, "accepted") && !named) ||
+			    json_object_get(seen, key))
+				continue;
+			(void)json_object_set_new(seen, key, json_true());
+			if (!json_object_get(finding, "path")) {
+				text_printf(out, "%s: %s; a copy cannot correct that\n",
+					    field_get_string(report, "node"),
+					    field_get_string(finding, "text"));
+				continue;
+			}
+			if (field_get_bool(finding, "guessed") && !named) {
+				text_printf(out,
+					    "%s: %s; to copy it, add its path to this command\n",
+					    field_get_string(report, "node"),
+					    field_get_string(finding, "text"));
+				continue;
+			}
+			text_printf(out, "%s: %-7s %s\n", field_get_string(report, "node"),
+				    field_get_string(finding, "action"),
+				    field_get_string(finding, "path"));
+			(void)json_array_append(ids, json_object_get(finding, "id"));
+			(void)json_array_append_new(changes, finding_to_json(report, finding));
+		}
+	}
+	return changes;
+}
+
+static json_t *copy_files(struct survey *v, FILE *out)
+{
+	json_t *backups = json_array(), *report;
+	size_t i;
+
+	json_array_foreach (v->reports, i, report) {
+		const char *node = field_get_string(report, "node");
+		json_t *ids = json_object_get(report, "ids");
+		const json_t *result;
+
+		if (!json_array_size(ids))
+			continue;
+		result = service_run_step(&v->service, node, field_get_string(report, "unit"),
+					  "sync-standby", json_pack("{s:O}", "ids", ids));
+		v->unchecked += !result;
+		if (!result)
+			continue;
+		text_printf(out, "%s was updated. Its previous files are in %s.\n", node,
+			    field_get_string(result, "backup"));
+		(void)json_array_append_new(backups,
+					    json_pack("{s:s, s:s}", "node", node, "directory",
+						      field_get_string(result, "backup")));
+	}
+	return backups;
+}
+
+enum cli_exit cli_service_sync(struct cli *cli, const struct cli_args *args)
+{
+	json_t *paths = read_paths(cli, args), *changes, *backups = json_array();
+	struct survey v = survey_standbys(
+		cli, args->arg[0], json_pack("{s:b, s:O}", "only_files", true, "paths", paths));
+	const char *owner = field_get_string(v.group, "current");
+	FILE *out = cli_progress_stream(cli);
+	bool apply;
+
+	changes = preview_changes(&v, json_array_size(paths), out);
+	apply = json_array_size(changes) && !cli_has_option(args, "dry-run");
+	fflush(out);
+	if (apply) {
+		confirm_unless_yes(cli, args, "Make these files like those of %s", owner);
+		backups = copy_files(&v, out);
+	} else if (!v.unchecked) {
+		text_printf(out, json_array_size(changes) ? "Nothing was changed.\n"
+							  : "No file needs to be copied.\n");
+	}
+	if (v.unchecked)
+		cli_fail_exit(cli, CLI_FAILED, "Incomplete",
+			      "some files may still differ from those of %s. Repeat this command",
+			      owner);
+	return !cli->json ? CLI_OK
+			  : cli_print_json(cli, json_pack("{s:s, s:o, s:b, s:o}", "owner", owner,
+							  "changes", changes, "applied", apply,
+							  "backups", backups));
+}

@@ -1,0 +1,601 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* `holdfast service add`: applies the plan, and undoes it unless the service starts and answers. */
+#include "cli/call.h"
+#include "cli/commands/config.h"
+#include "cli/service/service.h"
+#include "cli/text.h"
+#include "include/status.h"
+#include "lib/util/clock.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <string.h>
+#include <sys/param.h>
+
+/* A new group is briefly blocked while the nodes probe it. A longer block counts as a failure. */
+#define BLOCKED_MAX_US (15 * USEC_PER_SEC)
+#define POLL_MS	       100
+#define TRIAL_PAUSE_MS 500
+/* A wrapper script gets this long to begin its real work. A finding must then last (K18). */
+#define SETTLE_US     (2 * USEC_PER_SEC)
+#define LEAK_LASTS_US (3 * USEC_PER_SEC)
+/* An idle server that has opened a socket gets this long to open the others and to answer. */
+#define IDLE_MAX_US (10 * USEC_PER_SEC)
+
+/* Stores why the addition has failed, and evaluates to false. */
+#define fail(s, ...) ((void)snprintf((s)->failure, sizeof(s)->failure, __VA_ARGS__), false)
+
+bool service_needs_restart(const struct service *s)
+{
+	return s->running_on && field_get_bool(s->plan, "isolated");
+}
+
+/* Returns false if the command was interrupted. */
+static bool pause_or_time_out(struct service *s, int ms)
+{
+	if (ha_time_since(clock_boottime(), s->began) > s->timeout_us)
+		cli_fail_exit(s->cli, CLI_TIMEOUT, "Timeout",
+			      "%s was added, but has not started yet. Check: holdfast status",
+			      s->unit);
+	(void)poll(NULL, 0, ms);
+	return !service_is_interrupted(s);
+}
+
+/* ---- events ---- */
+
+static json_int_t get_last_event_number(struct cli *cli)
+{
+	const json_t *reply =
+		call_agent(cli, "GetEvents", json_pack("{s:i}", "limit", 1), CALL_TIMEOUT_US);
+
+	return field_get_int(json_array_get(field_get_array(reply, "events"), 0), "number");
+}
+
+/* Looks for an event of the group after number `since`, and copies its field `key`. */
+static bool find_event(const struct service *s, json_int_t since, const char *name, const char *key,
+		       char ret[static SERVICE_LINE_SIZE])
+{
+	struct cli quiet = cli_copy_quiet(s->cli);
+	_cleanup_json_ json_t *reply = call_agent(
+		&quiet, "GetEvents", json_pack("{s:I}", "since", since), CALL_TIMEOUT_US);
+	const json_t *event;
+
+	field_each (event, reply, "events")
+		if (field_equals(event, "name", name) &&
+		    field_equals(event, "group", field_get_string(s->plan, "group"))) {
+			(void)snprintf(ret, SERVICE_LINE_SIZE, "%s", field_get_string(event, key));
+			return true;
+		}
+	return false;
+}
+
+static bool wait_until_online(struct service *s, json_int_t since)
+{
+	struct cli quiet = cli_copy_quiet(s->cli);
+	ha_time unblocked_at = clock_boottime();
+
+	while (!find_event(s, since, "resource-start-failed", "message", s->failure)) {
+		_cleanup_json_ json_t *status = call_get_status(&quiet);
+		const json_t *group =
+			field_find_by_name(status, "groups", field_get_string(s->plan, "group"));
+		const json_t *resource = field_find_by_name(status, "resources",
+							    field_get_string(s->plan, "resource"));
+		const char *blocked = field_get_string(field_get_object(group, "blocked"), "text");
+
+		if (field_equals(group, "status", "Online") &&
+		    field_equals(resource, "status", "Online")) {
+			s->node = field_get_string(group, "current");
+			return json_incref(status);
+		}
+		if (!*blocked)
+			unblocked_at = clock_boottime();
+		else if (ha_time_since(clock_boottime(), unblocked_at) > BLOCKED_MAX_US)
+			return fail(s, "%s", blocked);
+		if (!pause_or_time_out(s, POLL_MS))
+			break;
+	}
+	return false;
+}
+
+/* When the service last began to start, came online and passed its check, by its node's clock. */
+struct start_times {
+	json_int_t began, online, checked;
+};
+
+/* Reads the events after number `since`. Returns false and the reason if the check has failed. */
+static bool read_start_times(const struct service *s, json_int_t since, struct start_times *ret,
+			     char ret_failure[static SERVICE_LINE_SIZE])
+{
+	const char *resource = field_get_string(s->plan, "resource");
+	struct cli quiet = cli_copy_quiet(s->cli);
+	_cleanup_json_ json_t *reply = call_agent(
+		&quiet, "GetEvents", json_pack("{s:I}", "since", since), CALL_TIMEOUT_US);
+	const json_t *event;
+
+	*ret_failure = '\0';
+	field_each (event, reply, "events") {
+		bool is_check = json_equal(json_object_get(event, "monitor"),
+					   json_object_get(s->plan, "monitor"));
+		json_int_t at = field_get_int(event, "boot_us");
+
+		if (!is_check && !field_equals(event, "resource", resource))
+			continue;
+		if (field_equals(event, "name", "resource-starting"))
+			*ret = (struct start_times){.began = at};
+		else if (field_equals(event, "name", "resource-online"))
+			ret->online = at;
+		else if (is_check && field_equals(event, "name", "monitor-normal"))
+			ret->checked = ret->checked ?: at;
+		else if (field_equals(event, "name", is_check ? "monitor-error" : "resource-lost"))
+			(void)snprintf(ret_failure, SERVICE_LINE_SIZE, "%s",
+				       field_get_string(event, "message"));
+	}
+	return !*ret_failure;
+}
+
+/* Waits for the first passed check of --check URL. `started` is false for an adopted instance. */
+static bool wait_for_monitor(struct service *s, json_int_t since, bool started,
+			     struct start_times *ret)
+{
+	bool has_check = json_object_get(s->plan, "monitor");
+
+	for (unsigned int polls = 0; read_start_times(s, since, ret, s->failure); polls++) {
+		if (!started || (ret->began && ret->online && (ret->checked || !has_check)))
+			return true;
+		if (polls == 2000 / POLL_MS && has_check)
+			text_printf(s->cli->err, "Waiting for %s to pass its check.\n", s->unit);
+		if (!pause_or_time_out(s, POLL_MS))
+			break;
+	}
+	return false;
+}
+
+/* ---- the running service ---- */
+
+static const char *inspect_for_leak(const struct service *s)
+{
+	const json_t *entry;
+
+	field_each (entry, s->resolved, "units") {
+		const char *leak = field_get_string(
+			service_run_step(s, s->node, field_get_string(entry, "unit"), "inspect",
+					 NULL),
+			"leak");
+
+		if (*leak)
+			return leak;
+	}
+	return "";
+}
+
+/* Returns false if the service has exited since event `since`, or has a leak. */
+static bool is_service_sound(struct service *s, json_int_t since)
+{
+	const ha_time began = clock_boottime();
+	char leak[SERVICE_LINE_SIZE];
+
+	while (!find_event(s, since, "leak-found", "text", leak)) {
+		if (find_event(s, since, "resource-lost", "message", s->failure))
+			return false;
+		(void)snprintf(leak, sizeof leak, "%s",
+			       field_get_bool(s->plan, "isolated") ? inspect_for_leak(s) : "");
+		if (!*leak)
+			return true;
+		if (ha_time_since(clock_boottime(), began) > LEAK_LASTS_US)
+			break;
+		(void)poll(NULL, 0, POLL_MS);
+	}
+	return fail(s, "%s cannot be isolated: %.100s. " SERVICE_OTHER_PROTECTION, s->unit, leak);
+}
+
+/* What the step "find-check" has reported for all units of the service. */
+struct answers {
+	json_t *checks;		  /* the passed check of each unit that has one */
+	json_t *container_checks; /* likewise for the containers of each unit */
+	bool reachable, busy;	  /* any unit is */
+	const char *listeners;	  /* of the main unit, or of another one if that has none */
+	const char *error;	  /* why an expected check has not passed, or NULL */
+	bool fatal;		  /* that error fails the addition */
+	bool guessing;		  /* a unit listens or is busy, but has no check yet */
+	json_int_t at_us;
+};
+
+static const char *get_floating_ip(const struct service *s, char ret[static 64])
+{
+	const char *address = field_get_string(s->options, "address");
+
+	(void)snprintf(ret, 64, "%.*s", (int)strcspn(address, "/"), address);
+	return ret;
+}
+
+static void ask_unit(const struct service *s, const char *unit, struct answers *a)
+{
+	bool is_main = strcmp(unit, s->unit) == 0;
+	bool has_check = json_object_get(a->checks, unit) ||
+			 (is_main && json_object_get(s->plan, "monitor"));
+	char address[64];
+	const json_t *found = service_run_step(
+		s, s->node, unit, "find-check",
+		json_pack("{s:s, s:O*, s:b}", "address", get_floating_ip(s, address), "check",
+			  is_main ? s->check : NULL, "no_trial", has_check));
+	json_t *check = json_object_get(found, "check");
+
+	if (!found || *field_get_string(found, "error")) {
+		a->error = found ? field_get_string(found, "error") : "its node has not answered";
+		a->fatal |= !found || field_get_bool(found, "fatal") || (is_main && s->check);
+	}
+	if (check)
+		(void)json_object_set(a->checks, unit, check);
+	if (json_object_get(found, "alive"))
+		(void)json_object_set(a->container_checks, unit, json_object_get(found, "alive"));
+	if (*field_get_string(found, "listeners") && (is_main || !*a->listeners))
+		a->listeners = field_get_string(found, "listeners");
+	a->reachable |= field_get_bool(found, "reachable");
+	a->busy |= field_get_bool(found, "busy");
+	a->guessing |= !check && !has_check && field_get_bool(found, "busy");
+	a->at_us = a->at_us ?: field_get_int(found, "at_us");
+}
+
+/* A URL with the floating IP also proves a port that only a firewall rule forwards. */
+static bool must_find_listener(const struct service *s)
+{
+	const char *url = field_get_string(s->options, "check");
+	char address[64];
+	size_t n = strlen(get_floating_ip(s, address));
+	const char *host = url + strcspn(url, "/");
+
+	host += strspn(host, "/[");
+	return n && !(strncasecmp(host, address, n) == 0 && strchr("]:/", host[n]));
+}
+
+static bool explain_missing_answer(struct service *s, const struct answers *a)
+{
+	static const char way_out[] = "If that is intended, add --check none";
+	char address[64];
+
+	if (a->reachable || !must_find_listener(s))
+		return !a->fatal ||
+		       fail(s, "%s has not passed its check: %s. %s", s->unit, a->error, way_out);
+	if (*a->listeners)
+		return fail(s, "%s does not listen on %s, but only on %s. %s", s->unit,
+			    get_floating_ip(s, address), a->listeners, way_out);
+	return fail(s, "%s has not opened a socket on %s. %s", s->unit, get_floating_ip(s, address),
+		    way_out);
+}
+
+/* Waits until the service listens on its floating IP and passes the checks that it should pass. */
+static bool wait_for_answers(struct service *s, json_int_t since, struct answers *a)
+{
+	const uint64_t limit_us =
+		MAX((uint64_t)field_get_int(s->options, "start_limit_us"), IDLE_MAX_US);
+	const ha_time began = clock_boottime();
+	ha_time active_at = began;
+	bool has_told = false;
+	const json_t *entry;
+
+	do {
+		uint64_t waited_us = ha_time_since(clock_boottime(), began);
+		bool unreachable;
+
+		*a = (struct answers){.checks = a->checks,
+				      .container_checks = a->container_checks,
+				      .listeners = ""};
+		field_each (entry, s->resolved, "units")
+			ask_unit(s, field_get_string(entry, "unit"), a);
+		unreachable = must_find_listener(s) && !a->reachable;
+		if (!unreachable && !a->error && !(a->guessing && waited_us < IDLE_MAX_US))
+			return true;
+		if (waited_us > SETTLE_US && !is_service_sound(s, since))
+			return false;
+		if (a->busy || (unreachable && !*a->listeners))
+			active_at = clock_boottime();
+		if (waited_us > limit_us ||
+		    ha_time_since(clock_boottime(), active_at) > IDLE_MAX_US)
+			return explain_missing_answer(s, a);
+		if (waited_us > SETTLE_US && !has_told)
+			text_printf(s->cli->err, "Waiting for %s to answer.\n", s->unit);
+		has_told = waited_us > SETTLE_US;
+	} while (pause_or_time_out(s, TRIAL_PAUSE_MS));
+	return false;
+}
+
+/* The open files of a service that did not run before may show further data. */
+static bool keeps_no_unaccepted_data(struct service *s)
+{
+	if (!service_find_data(s, s->node))
+		return fail(s, "cannot look for the data of %s on %s", s->unit, s->node);
+	if (s->problems)
+		return fail(s, "its containers have a restart policy");
+	if (s->local_data || !json_array_size(s->data))
+		return true;
+	service_print_data_advice(s);
+	s->advice = NULL;
+	return fail(s, "its data would stay behind");
+}
+
+/* The filter is attached already, but the socket restrictions need new processes. */
+static bool restart_units(struct service *s)
+{
+	const json_t *resources = field_get_object(s->plan, "resources"), *entry;
+
+	field_each (entry, s->resolved, "units") {
+		const char *resource = field_get_string(resources, field_get_string(entry, "unit"));
+
+		/* The restart of a unit includes those that depend on it. */
+		if (!json_array_size(field_get_array(entry, "depends")) &&
+		    !service_run_command(s->cli,
+					 (const char *[]){"resource", "restart", resource, NULL},
+					 s->cli->err))
+			return fail(s, "the restart has failed");
+	}
+	return true;
+}
+
+/* Returns false with s->failure. Sets the plan's options "start_us", "checks" and "has_data". */
+static bool follow_start(struct service *s, json_int_t since)
+{
+	bool started = service_needs_restart(s) ||
+		       (!s->running_on && !field_equals(s->plan, "protection", "clone"));
+	struct answers answers = {.checks = json_object(), .container_checks = json_object()};
+	struct start_times t = {0};
+	ha_time settled_at;
+
+	if (!wait_until_online(s, since))
+		return false;
+	if (service_needs_restart(s)) {
+		since = get_last_event_number(s->cli);
+		if (!restart_units(s))
+			return false;
+	}
+	if (!wait_for_monitor(s, since, started, &t))
+		return false;
+	settled_at = ha_time_add(clock_boottime(), SETTLE_US);
+	if (!s->unchecked && !wait_for_answers(s, since, &answers))
+		return false;
+	(void)poll(NULL, 0, ha_time_poll_timeout_ms(settled_at, clock_boottime()));
+	/* A check is tried about once a second, so it may pass up to a second late. */
+	t.checked = t.checked ?: answers.reachable ? answers.at_us : 0;
+	t.online = MAX(t.online, t.checked - (json_int_t)USEC_PER_SEC);
+	if (!is_service_sound(s, since) || !keeps_no_unaccepted_data(s))
+		return false;
+	(void)json_object_update_new(
+		s->options,
+		json_pack("{s:I, s:o, s:o, s:b}", "start_us", started ? t.online - t.began : 0,
+			  "checks", answers.checks, "container_checks", answers.container_checks,
+			  "has_data",
+			  json_array_size(s->data) ||
+				  json_array_size(field_get_array(s->plan, "mount_points"))));
+	return !service_is_interrupted(s);
+}
+
+/* ---- the end ---- */
+
+static bool print_journal(const struct service *s, const char *node, const char *unit)
+{
+	json_int_t seconds = (json_int_t)(ha_time_since(clock_boottime(), s->began) / USEC_PER_SEC);
+	const json_t *line, *journal = service_run_step(s, node, unit, "journal",
+							json_pack("{s:I}", "seconds", seconds + 1));
+	bool lacks_family = false;
+
+	if (!json_array_size(field_get_array(journal, "lines")))
+		return false;
+	text_printf(s->cli->err, "The journal of %s on %s (result: %s):\n", unit, node,
+		    field_get_string(journal, "result"));
+	field_each (line, journal, "lines") {
+		text_printf(s->cli->err, "  %s\n", json_string_value(line));
+		lacks_family |= strstr(json_string_value(line), strerror(EAFNOSUPPORT)) != NULL;
+	}
+	if (lacks_family && field_get_bool(s->plan, "isolated"))
+		fputs("An isolated unit cannot use packet sockets. " SERVICE_OTHER_PROTECTION ".\n",
+		      s->cli->err);
+	return true;
+}
+
+static void print_diagnosis(const struct service *s)
+{
+	const json_t *entry, *node;
+
+	field_each (entry, s->resolved, "units")
+		field_each (node, s->plan, "nodes")
+			if ((!s->node || strcmp(s->node, json_string_value(node)) == 0) &&
+			    print_journal(s, json_string_value(node),
+					  field_get_string(entry, "unit")))
+				break;
+	if (s->advice)
+		text_printf(s->cli->err, "%s\n", s->advice);
+}
+
+/* While the cluster manages the units, nothing else may start them, so this comes first. */
+static void remove_from_cluster(const struct service *s)
+{
+	struct cli *cli = s->cli;
+
+	text_printf(cli->err, "Removing %s from the cluster again.\n", s->unit);
+	if (!service_is_config_active(cli, s->new_text) ||
+	    !service_apply_text(cli, s->old_text, "--stop-groups", PRINT_ON_FAILURE))
+		cli_fail_exit(cli, CLI_FAILED, "UndoFailed",
+			      "%s did not start, and is still configured. To remove it: holdfast "
+			      "service remove %s",
+			      s->unit, s->unit);
+	if (s->joins_group && !s->had_leak && service_group_has_leak(s, call_get_status(cli)))
+		(void)service_run_command(cli,
+					  (const char *[]){"group", "clear-leak",
+							   field_get_string(s->plan, "group"),
+							   NULL},
+					  cli->err);
+}
+
+/* The service must not return to an original that may lack writes. */
+static _Noreturn void keep_moved_data(const struct service *s)
+{
+	if (s->new_text)
+		cli_fail_exit(
+			s->cli, CLI_FAILED, "NotUndone",
+			"%s stays in the cluster, because its data are now on volumes: %s. Check: "
+			"holdfast status",
+			s->unit, s->failure);
+	cli_fail_exit(
+		s->cli, CLI_FAILED, "NotUndone",
+		"%s is stopped, and its data are on volumes: %s. Repeat this command to finish",
+		s->unit, s->failure);
+}
+
+static bool change_group(struct service *s, const char *verb)
+{
+	return service_run_command(s->cli,
+				   (const char *[]){"group", verb,
+						    field_get_string(s->plan, "group"), "--wait",
+						    NULL},
+				   s->cli->err) ||
+	       fail(s, "cannot %s group %s", verb, field_get_string(s->plan, "group"));
+}
+
+static _Noreturn void undo_addition(struct service *s)
+{
+	text_printf(s->cli->err, "%s\n", s->failure);
+	if (s->new_text && !s->interrupted)
+		print_diagnosis(s);
+	if (service_has_moved_data(s))
+		keep_moved_data(s);
+	if (s->new_text)
+		remove_from_cluster(s);
+	if (s->replicas)
+		service_abandon_copies(s);
+	if (s->stopped_group)
+		(void)change_group(&(struct service){.cli = s->cli, .plan = s->plan}, "start");
+	else if (!field_get_bool(s->plan, "protected"))
+		service_restore_nodes(s);
+	service_delete_copies(s);
+	cli_fail_exit(s->cli, CLI_FAILED, "Undone", "%s was not added: %s", s->unit, s->failure);
+}
+
+static void print_checks(const struct service *s, FILE *out)
+{
+	const json_t *checks = field_get_object(s->options, "checks"), *entry;
+
+	field_each (entry, s->resolved, "units") {
+		const char *unit = field_get_string(entry, "unit");
+		const json_t *check = json_object_get(checks, unit);
+
+		if (json_object_get(field_get_object(s->options, "container_checks"), unit))
+			text_printf(out, "A monitor checks that the containers of %s run.\n", unit);
+		if (field_equals(check, "type", "script"))
+			text_printf(out, "The health check of %s runs %s.\n", unit,
+				    json_string_value(
+					    json_array_get(field_get_array(check, "command"), 0)));
+		else if (check)
+			text_printf(out, "The health check of %s asks %s on port %u (%s).\n", unit,
+				    field_get_string(check, "address"),
+				    (unsigned int)field_get_int(check, "port"),
+				    field_get_string(check, json_object_get(check, "protocol")
+								    ? "protocol"
+								    : "type"));
+		else if (strcmp(unit, s->unit) != 0 || !*field_get_string(s->options, "check"))
+			text_printf(out, "%s has no health check, so a hang will not be noticed.\n",
+				    unit);
+	}
+}
+
+/*
+ * Adds the checks that have passed, and the keys for parking. This is a change of its own, because
+ * it needs the running service, and because a node with an older version rejects the keys.
+ */
+static void complete_configuration(struct service *s)
+{
+	const json_t *added = s->plan;
+	FILE *out = cli_progress_stream(s->cli);
+	bool parkable = field_get_bool(added, "parkable");
+
+	s->old_text = config_fetch_text(s->cli);
+	(void)json_object_set_new(s->options, "parkable", json_boolean(parkable));
+	service_make_plan(s, "complete-service");
+	if (!field_equals(s->plan, "text", s->old_text) &&
+	    (!service_can_use_new_keys(s) || !service_is_config_active(s->cli, s->old_text) ||
+	     !service_apply_text(s->cli, field_get_string(s->plan, "text"), NULL,
+				 PRINT_ON_FAILURE))) {
+		s->plan = added;
+		(void)json_object_del(s->options, "checks");
+		(void)json_object_del(s->options, "container_checks");
+		print_checks(s, out);
+		text_printf(
+			s->cli->err,
+			"Automatic health checks and parking need all nodes online and upgraded.\n"
+			"Then add them to group %s with 'holdfast config edit'.\n",
+			field_get_string(added, "group"));
+		return;
+	}
+	print_checks(s, out);
+	if (!parkable)
+		return;
+	text_printf(out, "With the start of the service, a failover takes about %s.\n",
+		    text_duration(field_get_int(s->plan, "failover_us") +
+				  field_get_int(s->options, "start_us")));
+	text_printf(out, "A pause of its node of up to %s causes no failover.\n",
+		    text_duration(field_get_int(s->plan, "tolerated_pause_us")));
+}
+
+/* Sets s->new_text if the configuration has changed. */
+static bool apply_addition(struct service *s)
+{
+	bool confirmed;
+
+	if (!s->replicas && service_is_interrupted(s))
+		return false;
+	if (!service_is_config_active(s->cli, s->old_text))
+		return fail(s, "the configuration has changed meanwhile. Repeat this command");
+	confirmed = service_apply_text(s->cli, field_get_string(s->plan, "text"),
+				       s->replicas ? "--stop-groups" : NULL, PRINT_ALWAYS);
+	if (!confirmed && s->cli->failure == CLI_FAILED &&
+	    service_is_config_active(s->cli, s->old_text))
+		return fail(s, "the nodes did not accept the new configuration");
+	/* An unconfirmed change may still take effect, so no second instance may be started. */
+	if (!confirmed) {
+		text_printf(s->cli->err, "The units remain disabled, as the plan describes.\n");
+		cli_fail_exit(s->cli, s->cli->failure ?: CLI_FAILED, "NotApplied",
+			      "the new configuration was not confirmed. Check: holdfast status");
+	}
+	s->new_text = config_fetch_text(s->cli);
+	return true;
+}
+
+/* The last pass must read the data of the node on which the service ran last. */
+static bool stop_protected_service(struct service *s)
+{
+	const json_t *group = field_find_by_name(call_get_status(s->cli), "groups",
+						 field_get_string(s->plan, "group"));
+
+	if (*field_get_string(group, "current") &&
+	    !field_equals(group, "current", s->replica_nodes[s->source]))
+		return fail(s, "the service has moved to another node meanwhile");
+	s->stopped_group = !field_equals(group, "status", "Offline");
+	return change_group(s, "stop");
+}
+
+static void replicate_protected_service(struct service *s)
+{
+	if (!service_copy_while_running(s) || !stop_protected_service(s) ||
+	    !service_switch_to_volumes(s) || !apply_addition(s) || !change_group(s, "start"))
+		undo_addition(s);
+	s->node = field_get_string(field_find_by_name(call_get_status(s->cli), "groups",
+						      field_get_string(s->plan, "group")),
+				   "current");
+}
+
+void service_carry_out_plan(struct service *s)
+{
+	json_int_t since;
+
+	service_defer_signals();
+	if (field_get_bool(s->plan, "protected")) {
+		replicate_protected_service(s);
+		return;
+	}
+	if ((s->replicas && !service_copy_while_running(s)) || !service_prepare_nodes(s) ||
+	    (s->replicas && !service_switch_to_volumes(s)))
+		undo_addition(s);
+	since = get_last_event_number(s->cli);
+	s->began = clock_boottime();
+	if (!apply_addition(s) || !follow_start(s, since))
+		undo_addition(s);
+	complete_configuration(s);
+}

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Confines the programs of an isolated resource, and checks the result for every type (K18). */
+#include "lib/resource/confine.h"
+
+#include "lib/resource/footprint.h"
+#include "lib/resource/isolation.h"
+#include "include/hb_bpf.h"
+#include "lib/proc/cgroup.h"
+#include "lib/util/clock.h"
+
+#include <errno.h>
+#include <seccomp.h>
+#include <stdio.h>
+#include <string.h>
+
+/*
+ * A finding counts only if it lasts. systemd reports a unit as active before the new process has
+ * joined the cgroup, and a service may run a short command in another cgroup.
+ */
+#define CHECK_US       (3 * USEC_PER_SEC)
+#define CHECK_MAX_US   (3 * CHECK_US)
+#define CHECK_PAUSE_US 100000
+
+#define LIST_ITEM(family) family,
+
+static int restrict_socket_families(void)
+{
+	static const int families[] = {ISOLATION_UNFILTERED_FAMILIES(LIST_ITEM)};
+	scmp_filter_ctx rules = seccomp_init(SCMP_ACT_ALLOW);
+	/* Without no_new_privs, set-user-ID programs such as sudo keep working. */
+	int r = rules ? seccomp_attr_set(rules, SCMP_FLTATR_CTL_NNP, 0) : -ENOMEM;
+
+	/* A program for another architecture must not be killed. The check finds its sockets. */
+	if (r >= 0)
+		r = seccomp_attr_set(rules, SCMP_FLTATR_ACT_BADARCH, SCMP_ACT_ALLOW);
+	for (size_t i = 0; r >= 0 && i < sizeof families / sizeof *families; i++)
+		r = seccomp_rule_add(rules, SCMP_ACT_ERRNO(EAFNOSUPPORT), SCMP_SYS(socket), 1,
+				     SCMP_A0_32(SCMP_CMP_EQ, (uint32_t)families[i], 0));
+	if (r >= 0)
+		r = seccomp_load(rules);
+	seccomp_release(rules);
+	return r;
+}
+
+const char *confine_this_process(const char *filter)
+{
+	_cleanup_close_ int cgroup = proc_open_cgroup(getpid());
+	bool optional = filter[0] == '-';
+	int r = cgroup < 0 ? cgroup : hb_bpf_is_cgroup_filtered(filter + optional, cgroup);
+	const char *step = "cannot attach the lease filter";
+
+	/* Keep an attached filter, which knows the sockets that it has blocked. */
+	if (r == 0)
+		r = hb_bpf_attach_unit_filter(filter + optional, cgroup);
+	if (r >= 0) {
+		step = "cannot restrict the socket families";
+		r = restrict_socket_families();
+	}
+	errno = -r;
+	return r < 0 && !optional ? step : NULL;
+}
+
+enum {
+	ARG_FILTER,
+	ARG_UNIT,
+	ARG_SHARES,
+	ARG_ACTION,
+	ARG_RUN_DIRECTORY,
+	ARG_RESOURCE,
+	ARG_GROUP,
+	ARG_COUNT
+};
+
+static enum isolation_result report_error(int error, char ret[static PROC_TEXT_SIZE])
+{
+	(void)snprintf(ret, PROC_TEXT_SIZE, "%s", strerror(-error));
+	return ISOLATION_UNKNOWN;
+}
+
+/* Returns 1 if the filter is in force for the cgroup, 0 if it is not, or -errno. */
+static int secure_filter(char **argv, int cgroup)
+{
+	int r = *argv[ARG_FILTER] ? hb_bpf_is_cgroup_filtered(argv[ARG_FILTER], cgroup) : 0;
+	char name[PATH_MAX];
+
+	if (r <= 0 || !*argv[ARG_UNIT])
+		return r;
+	/* systemd owns its attachment, and may replace it while the unit runs without a lease. */
+	isolation_format_link_name(argv[ARG_FILTER], argv[ARG_RESOURCE], name);
+	return hb_bpf_link_unit_filter(argv[ARG_FILTER], cgroup, name) ?: 1;
+}
+
+static enum isolation_result check_once(char **argv, char ret[static PROC_TEXT_SIZE])
+{
+	pid_t main_pid = 0;
+	_cleanup_close_ int cgroup =
+		*argv[ARG_UNIT] ? isolation_open_unit_cgroup(argv[ARG_UNIT], &main_pid)
+				: cgroup_open_by_name(argv[ARG_RUN_DIRECTORY], argv[ARG_RESOURCE]);
+	int filtered = cgroup < 0 ? 0 : secure_filter(argv, cgroup), r;
+	enum isolation_result result;
+
+	(void)snprintf(ret, PROC_TEXT_SIZE, "no process runs in its cgroup");
+	if (cgroup == -ESRCH)
+		return ISOLATION_INACTIVE;
+	if (cgroup < 0 && cgroup != -ENOENT)
+		return report_error(cgroup, ret);
+	r = footprint_find_recorded_item(argv + ARG_ACTION, ret);
+	if (r != 0)
+		return r < 0 ? report_error(r, ret) : ISOLATION_BYPASSED;
+	result = isolation_find_leak(cgroup, main_pid,
+				     *argv[ARG_SHARES] ? SHARES_PROTECT : SHARES_VISIBLE, ret);
+	if (result != ISOLATION_OK || filtered > 0)
+		return result;
+	(void)snprintf(ret, PROC_TEXT_SIZE, "the lease filter is not attached to its cgroup");
+	return filtered < 0 ? report_error(filtered, ret) : ISOLATION_EXPOSED;
+}
+
+/* Repeats the check until it passes, or has had the same result for CHECK_US. */
+static enum isolation_result check_until_stable(char **argv, char ret[static PROC_TEXT_SIZE])
+{
+	enum isolation_result result = check_once(argv, ret);
+	ha_time began = clock_boottime(), since = began;
+
+	while (result != ISOLATION_OK && ha_time_since(clock_boottime(), since) < CHECK_US) {
+		enum isolation_result previous = result;
+
+		if (ha_time_since(clock_boottime(), began) > CHECK_MAX_US)
+			return ISOLATION_EXPOSED;
+		(void)usleep(CHECK_PAUSE_US);
+		result = check_once(argv, ret);
+		since = result == previous ? since : clock_boottime();
+	}
+	return result;
+}
+
+int confine_check_main(int argc, char **argv)
+{
+	char reason[PROC_TEXT_SIZE] = "";
+	enum isolation_result result;
+
+	if (argc < ARG_COUNT || (strcmp(argv[ARG_ACTION], "after") == 0 &&
+				 footprint_main(argc - ARG_ACTION, argv + ARG_ACTION) != 0))
+		return ISOLATION_UNKNOWN;
+	result = check_until_stable(argv, reason);
+	if (result != ISOLATION_OK)
+		(void)dprintf(STDERR_FILENO, FOOTPRINT_REASON "%s\n", reason);
+	return (int)result;
+}

@@ -1,0 +1,170 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The daemon's side of the jobs in lib/resource/unit_jobs.c (G97, G98) and unsent.c (G99a). */
+#include <string.h>
+
+#include "lib/resource/internal.h"
+#include "lib/resource/run_marker.h"
+#include "lib/resource/unit_jobs.h"
+#include "lib/resource/unsent.h"
+#include "lib/util/log.h"
+
+#define UPGRADE_MAX_US	(600 * USEC_PER_SEC)
+#define DROP_TIMEOUT_US (20 * USEC_PER_SEC)
+
+static void start_unit_job(struct resources *r, uint16_t index, int (*entry)(int, char **),
+			   uint64_t timeout_us, proc_done_fn *done)
+{
+	const struct resource_config *config = resources_config_at(r, index);
+	const char *argv[] = {config->type->get_unit(config), NULL};
+	const struct proc_program program = {.name = config->name,
+					     .argv = (char **)argv,
+					     .env = (char *[]){(char *)"PATH=/usr/bin:/bin",
+							       resources_find_bus_variable(), NULL},
+					     .entry = entry,
+					     .timeout_us = timeout_us,
+					     .dies_with_parent = true};
+	int job = proc_job_start(r->ctx.jobs, &program, done, r);
+
+	/* Without the job, the unit's timeout ends a stop, and an upgrade counts as a failure. */
+	r->runs[index].unit_job = job < 0 ? 0 : (uint32_t)job;
+}
+
+/* Returns the index of the job's resource, or UINT16_MAX if the job was cancelled. */
+static uint16_t collect_unit_job(struct resources *r, uint32_t job)
+{
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++)
+		if (r->runs[i].unit_job == job) {
+			r->runs[i].unit_job = 0;
+			return i;
+		}
+	return UINT16_MAX;
+}
+
+static bool has_exited_with(const struct proc_result *end, enum unit_job_exit code)
+{
+	return end->outcome == PROC_EXITED && end->code == (int)code;
+}
+
+void unit_follow_cancel(struct resources *r, uint16_t index)
+{
+	if (r->runs[index].unit_job)
+		proc_job_abort(r->ctx.jobs, r->runs[index].unit_job);
+}
+
+static void on_stop_job_done(uint32_t job, const struct proc_result *end, void *userdata)
+{
+	struct resources *r = userdata;
+	uint16_t i = collect_unit_job(r, job);
+
+	if (i != UINT16_MAX && has_exited_with(end, UNIT_JOB_KILLED_SERVICE))
+		r->ctx.log_event(
+			EVENT_STOP_FORCED, i,
+			"killed, because its check timed out and its stop made no progress",
+			r->ctx.userdata);
+	if (i == UINT16_MAX || !has_exited_with(end, UNIT_JOB_KILLED_COMMAND))
+		return;
+	r->ctx.log_event(
+		EVENT_STOP_FORCED, i,
+		"its stop command made no progress without the network, so it gets a signal",
+		r->ctx.userdata);
+	if (r->runs[i].operation) /* The unit may have several stop commands. */
+		unit_follow_stop(r, i, false);
+}
+
+void unit_follow_stop(struct resources *r, uint16_t index, bool hung)
+{
+	const struct resource_config *config = resources_config_at(r, index);
+
+	if (config->type->get_unit && r->runs[index].stop &&
+	    (hung || (config->isolated && r->runs[index].urgent)))
+		start_unit_job(r, index, hung ? unit_job_stop_hung : unit_job_stop_blocked,
+			       config->stop_timeout_us, on_stop_job_done);
+}
+
+static void on_unresolved_dropped(uint32_t, const struct proc_result *end, void *)
+{
+	if (!proc_succeeded(end))
+		log_warning("cannot drop the queued packets of isolated resources: %s", end->text);
+}
+
+/* Starts a job that drops the packets which isolated resources have already queued (G99a). */
+static void drop_unresolved(struct resources *r)
+{
+	const struct proc_program program = {.name = "unsent",
+					     .argv = (char *[]){(char *)"unsent", NULL},
+					     .entry = unsent_drop_unresolved_main,
+					     .timeout_us = DROP_TIMEOUT_US};
+	bool needed = false;
+	int k;
+
+	for (uint16_t i = 0; !needed && i < r->ctx.config->n_resources; i++)
+		needed = resources_config_at(r, i)->isolated &&
+			 run_marker_exists(r->marker_dir_fd, resources_config_at(r, i)->name);
+	k = needed ? proc_job_start(r->ctx.jobs, &program, on_unresolved_dropped, NULL) : 0;
+	if (k < 0)
+		log_warning("cannot drop the queued packets of isolated resources: %s",
+			    strerror(-k));
+}
+
+void resources_on_lease_lost(struct resources *r)
+{
+	drop_unresolved(r);
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
+		struct driver_run *run = &r->runs[i];
+
+		if (!resources_config_at(r, i)->isolated || !run->operation || !run->stop ||
+		    run->unit_job)
+			continue;
+		run->urgent = true;
+		unit_follow_stop(r, i, false);
+	}
+}
+
+static void post_upgrade_phase(struct resources *r, uint16_t index, enum upgrade_phase phase)
+{
+	r->ctx.post(&(struct core_event){.type = CORE_EVENT_UPGRADE,
+					 .upgrade = {index, (uint8_t)phase}},
+		    r->ctx.userdata);
+}
+
+uint16_t unit_follow_end_upgrade(struct resources *r, uint32_t job, const struct proc_result *end)
+{
+	uint16_t i = collect_unit_job(r, job);
+	bool needs_start = has_exited_with(end, UNIT_JOB_NEEDS_START);
+
+	if (i == UINT16_MAX)
+		return i;
+	bool lost = r->runs[i].lost_in_upgrade;
+
+	r->runs[i].lost_in_upgrade = false;
+	post_upgrade_phase(r, i, needs_start ? UPGRADE_NEEDS_START : UPGRADE_NONE);
+	return lost || needs_start ? i : UINT16_MAX;
+}
+
+bool resources_is_upgrading(const struct resources *r, uint16_t index)
+{
+	return r->runs[index].unit_job && !r->runs[index].stop;
+}
+
+void resources_on_unit_interrupted(struct resources *r, uint16_t index)
+{
+	const struct resource_config *config = resources_config_at(r, index);
+	const struct driver_run *run = &r->runs[index];
+
+	/* The address of a clone is better moved to an instance that runs. */
+	if (!config->type->get_unit || config->everywhere || run->unit_job || run->stop ||
+	    (run->operation && !(run->operation & OPERATION_PROBE)) ||
+	    !unit_package_manager_runs(r->package_lock_fd) ||
+	    !run_marker_exists(r->marker_dir_fd, config->name))
+		return;
+	start_unit_job(r, index, unit_job_await_upgrade, UPGRADE_MAX_US, r->on_upgraded);
+	if (run->unit_job)
+		post_upgrade_phase(r, index, UPGRADE_RUNNING);
+}
+
+bool unit_follow_defer_loss(struct resources *r, uint16_t index)
+{
+	resources_on_unit_interrupted(r, index);
+	r->runs[index].lost_in_upgrade = resources_is_upgrading(r, index);
+	return r->runs[index].lost_in_upgrade;
+}

@@ -1,0 +1,191 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#include "lib/resource/unit_jobs.h"
+
+#include "lib/resource/systemd_internal.h"
+#include "include/proc.h"
+#include "lib/proc/cgroup.h"
+#include "lib/util/file.h"
+#include "lib/util/systemd_bus.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#define SAMPLE_US	 (100 * USEC_PER_MSEC)
+#define BLOCKED_IDLE_US	 USEC_PER_SEC
+#define HUNG_IDLE_US	 (5 * USEC_PER_SEC)
+#define UPGRADE_POLL_US	 (250 * USEC_PER_MSEC)
+#define QUERY_TIMEOUT_US (20 * USEC_PER_SEC)
+
+struct unit {
+	sd_bus *bus;
+	char *path;
+	char *value; /* the last result of get_property() */
+};
+
+static void unit_close(const struct unit *u)
+{
+	(void)sd_bus_flush_close_unref(u->bus);
+	free(u->path);
+	free(u->value);
+}
+
+static bool unit_open(const char *name, struct unit *ret)
+{
+	return systemd_bus_open(&ret->bus) >= 0 &&
+	       sd_bus_path_encode(UNIT_PREFIX, name, &ret->path) >= 0;
+}
+
+/* Returns a string that is valid until the next call, or "" on an error. */
+static const char *get_property(struct unit *u, const char *interface, const char *name)
+{
+	free(TAKE_PTR(u->value));
+	return sd_bus_get_property_string(u->bus, MANAGER_NAME, u->path, interface, name, NULL,
+					  &u->value) < 0
+		       ? ""
+		       : u->value;
+}
+
+static bool property_is(struct unit *u, const char *name, const char *value)
+{
+	return strcmp(get_property(u, UNIT_INTERFACE, name), value) == 0;
+}
+
+/* ---- stops that make no progress (G97) ---- */
+
+static int open_unit_cgroup(struct unit *u)
+{
+	const char *path = get_property(u, SERVICE_INTERFACE, "ControlGroup");
+
+	return path[0] == '/' && path[1] ? cgroup_open_by_path(path) : -1;
+}
+
+/*
+ * Waits until the unit has been idle for `limit_us` in the state that `property` and `value` name.
+ * Returns false if its processes exit first. Samples are counted instead of time, so that a pause
+ * of the whole machine does not count.
+ */
+static bool wait_until_idle(struct unit *u, int cgroup, const char *property, const char *value,
+			    uint64_t limit_us)
+{
+	uint64_t idle_us = 0, cpu_us = cgroup_read_cpu_usage_us(cgroup);
+
+	while (idle_us < limit_us) {
+		(void)usleep(SAMPLE_US);
+		enum proc_activity activity = proc_sample_activity(cgroup, 0);
+
+		if (activity == PROC_ACTIVITY_UNKNOWN)
+			return false;
+		idle_us += SAMPLE_US;
+		if (activity == PROC_ACTIVITY_WORKING || !property_is(u, property, value) ||
+		    cgroup_read_cpu_usage_us(cgroup) - cpu_us >
+			    limit_us / 1000 * CGROUP_IDLE_PER_MILLE) {
+			idle_us = 0;
+			cpu_us = cgroup_read_cpu_usage_us(cgroup);
+		}
+	}
+	return true;
+}
+
+int unit_job_stop_blocked(int, char **argv)
+{
+	_cleanup_(unit_close) struct unit u = {0};
+	_cleanup_close_ int cgroup = unit_open(argv[0], &u) ? open_unit_cgroup(&u) : -1;
+	uint32_t pid = 0;
+
+	if (!wait_until_idle(&u, cgroup, "SubState", "stop", BLOCKED_IDLE_US) ||
+	    sd_bus_get_property_trivial(u.bus, MANAGER_NAME, u.path, SERVICE_INTERFACE,
+					"ControlPID", NULL, 'u', &pid) < 0 ||
+	    !pid || kill((pid_t)pid, SIGKILL) < 0)
+		return UNIT_JOB_NOTHING;
+	return UNIT_JOB_KILLED_COMMAND;
+}
+
+int unit_job_stop_hung(int, char **argv)
+{
+	_cleanup_(unit_close) struct unit u = {0};
+	_cleanup_close_ int cgroup = unit_open(argv[0], &u) ? open_unit_cgroup(&u) : -1;
+	int may_kill = false;
+
+	/* ExecStopPost= runs after the service has exited, and may have to clean up. */
+	if (!wait_until_idle(&u, cgroup, "ActiveState", "deactivating", HUNG_IDLE_US) ||
+	    property_is(&u, "SubState", "stop-post") ||
+	    strcmp(get_property(&u, SERVICE_INTERFACE, "KillMode"), "none") == 0 ||
+	    sd_bus_get_property_trivial(u.bus, MANAGER_NAME, u.path, SERVICE_INTERFACE,
+					"SendSIGKILL", NULL, 'b', &may_kill) < 0 ||
+	    !may_kill)
+		return UNIT_JOB_NOTHING;
+	cgroup_kill(cgroup, ".");
+	return UNIT_JOB_KILLED_SERVICE;
+}
+
+/* ---- package upgrades (G98) ---- */
+
+bool unit_package_manager_runs(int fd)
+{
+	struct flock lock = {.l_type = F_RDLCK};
+
+	return fd >= 0 && fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+}
+
+/* Returns the output of dpkg-query, which is valid until the next call, or "" on an error. */
+static char *query_packages(const char *option, const char *argument, const char *package)
+{
+	static char text[32 << 10];
+	const char *argv[] = {"dpkg-query", option, argument, package, NULL};
+	const struct proc_program program = {.argv = (char **)argv, .timeout_us = QUERY_TIMEOUT_US};
+	struct proc_output output = {.discard_stderr = true, .data = text, .size = sizeof text - 1};
+
+	text[proc_run_command(&program, &output) == 0 ? output.n : 0] = '\0';
+	return text;
+}
+
+/* Whether the package (any package if NULL) is unpacked, half installed or half configured. */
+static bool is_unconfigured(const char *package)
+{
+	return strpbrk(query_packages("-Wf", "${db:Status-Abbrev}", package), "UHF");
+}
+
+/* Returns the name of the package that has installed the unit file, or NULL. */
+static char *find_package(struct unit *u)
+{
+	const char *file = strrchr(get_property(u, UNIT_INTERFACE, "FragmentPath"), '/');
+	char pattern[PATH_MAX];
+
+	/* With a merged /usr, dpkg and systemd may know the file by different paths. */
+	(void)snprintf(pattern, sizeof pattern, "*/systemd/system%s", file ?: "/");
+	const char *found = query_packages("-S", pattern, NULL);
+	return *found ? strndup(found, strcspn(found, ":, ")) : NULL;
+}
+
+int unit_job_await_upgrade(int, char **argv)
+{
+	_cleanup_close_ int lock = open(PACKAGE_LOCK, O_RDONLY | O_CLOEXEC);
+	_cleanup_(unit_close) struct unit u = {0};
+	_cleanup_free_ char *package = NULL;
+	bool is_own = false;
+
+	if (!unit_open(argv[0], &u))
+		return UNIT_JOB_NOTHING;
+	for (;; (void)usleep(UPGRADE_POLL_US)) {
+		const char *state = get_property(&u, UNIT_INTERFACE, "ActiveState");
+		bool stopped = systemd_is_stopped(state), failed = strcmp(state, "failed") == 0;
+
+		if (!*state || systemd_is_running(state))
+			return *state ? UNIT_JOB_RUNS_AGAIN : UNIT_JOB_NOTHING;
+		package = package ?: find_package(&u);
+		bool pending = package && is_unconfigured(package);
+
+		is_own |= pending;
+		/* A crash is excused only while the service's own files are being replaced. */
+		if (!is_own && (failed || property_is(&u, "SubState", "auto-restart")))
+			return UNIT_JOB_NOTHING;
+		/* An instance, such as postgresql@15-main, often needs another package too. */
+		if (stopped &&
+		    (!unit_package_manager_runs(lock) ||
+		     !(is_own && !strchr(argv[0], '@') ? pending : is_unconfigured(NULL))) &&
+		    systemd_is_stopped(get_property(&u, UNIT_INTERFACE, "ActiveState")))
+			return UNIT_JOB_NEEDS_START;
+	}
+}
