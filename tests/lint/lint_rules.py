@@ -16,6 +16,15 @@ LICENCE = 'SPDX-License-Identifier: GPL-3.0-or-later'
 MAX_CYCLE = 3
 UNDEFINED = ('U', 'w')
 
+DAEMON = 'build/bin/holdfastd'
+DAEMON_MAIN = 'agent/daemon/main.c'
+# The files that may be linked into the daemon: its own, the core's, and the libraries that
+# lib/README.md marks as part of it.
+DAEMON_FILES = re.compile(
+    r'agent/(core|daemon)/.*|(fence/run|hb/(bpf|loader|udp|wire)|lib/config/resource|'
+    r'lib/(config|events|ipc|net|proc|resource|site|startup|status|store|util|varlink))/[^/]+'
+)
+
 PURE_FILES = '''agent/core/*.c lib/events/*.c lib/util/conftext.c lib/util/digest.c lib/util/hash.c
     lib/util/parse.c lib/util/utf8.c lib/store/*_codec.c disk/quorum/layout.c
     disk/volume/drbd_events.c disk/volume/plan.c hb/wire/wire*.c agent/manager/report/health*.c
@@ -80,14 +89,56 @@ def purity(symbols):
                 yield f'{path}: calls {name}'
 
 
-def cycles(symbols):
-    """Checks that no dependency cycle has more than MAX_CYCLE files."""
+def call_graph(symbols):
+    """Maps each file to the files that it uses, and each of those to the symbols that it uses."""
     defined = definitions(symbols, symbols)
     graph = {path: collections.defaultdict(list) for path in symbols}
     for path, names in symbols.items():
         for name, kind in names.items():
             if kind in UNDEFINED and name in defined:
                 graph[path][defined[name]].append(name)
+    return graph
+
+
+def daemon_inputs():
+    """Checks the objects and archives from which the Makefile links the daemon."""
+    process = execute(['make', '--question', '--print-data-base', DAEMON], MAKEFLAGS='')
+    prerequisites = dict(re.findall(r'^(build/\S+): ([^|=\n]*)(?:\||$)', process.stdout, re.M))
+    if DAEMON not in prerequisites:
+        yield f'Makefile: no rule for {DAEMON}: {process.stderr.strip()}'
+        return
+    for target in closure(DAEMON, lambda target: set(prerequisites.get(target, '').split())):
+        match = re.fullmatch(r'build/obj/(.*)\.o', target)
+        # An object without a source in the tree holds data that the Makefile has generated.
+        if match and os.path.exists(source := f'{match[1]}.c'):
+            if not DAEMON_FILES.fullmatch(source):
+                yield f'{source}: the Makefile must not link this file into holdfastd'
+
+
+def processes(symbols):
+    """Checks that the daemon calls only DAEMON_FILES, and that agent/daemon holds exactly the code
+    that runs only in the daemon. Like the linker, this follows the symbols from main().
+    """
+    if DAEMON_MAIN not in symbols:
+        yield f'{DAEMON_MAIN}: no such file compiles'
+        return
+    graph = call_graph(symbols)
+    linked = closure(DAEMON_MAIN, lambda caller: graph[caller].keys())
+    for caller, callees in graph.items():
+        in_daemon = caller.startswith('agent/daemon/')
+        if in_daemon and caller not in linked:
+            yield f'{caller}: is not linked into holdfastd'
+        for callee, names in callees.items():
+            uses = f'{caller}: uses {" ".join(names)} of {callee}'
+            if caller in linked and not DAEMON_FILES.fullmatch(callee):
+                yield f'{uses}, which must not be linked into holdfastd'
+            if not in_daemon and callee.startswith('agent/daemon/'):
+                yield f'{uses}, which belongs to holdfastd alone'
+
+
+def cycles(symbols):
+    """Checks that no dependency cycle has more than MAX_CYCLE files."""
+    graph = call_graph(symbols)
     reachable = {path: closure(path, lambda caller: graph[caller].keys()) for path in graph}
     for cycle in {
         frozenset(other for other in reachable[path] if path in reachable[other]) for path in graph

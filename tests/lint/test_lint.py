@@ -154,6 +154,47 @@ def test_impure_call_and_cycle(repository):
     assert 'agent/core/clock.c: calls time' in output and '4 files call each other' in output
 
 
+@pytest.mark.parametrize(
+    'directory, allowed',
+    [
+        ('agent/daemon/api', True),
+        ('agent/core', True),
+        ('lib/resource', True),
+        ('lib/resource/inspect', False),
+        ('agent/helpers/tcp', False),
+        ('agent/manager', False),
+        ('cli', False),
+    ],
+)
+def test_only_permitted_files_are_linked_into_the_daemon(repository, directory, allowed):
+    repository.write('agent/daemon/main.c', 'int first(void); int main(void) { return first(); }')
+    repository.write('lib/util/first.c', 'int second(void); int first(void) { return second(); }')
+    repository.write(f'{directory}/second.c', 'int second(void) { return 0; }')
+    repository.write(
+        'Makefile',
+        'build/bin/holdfastd: build/obj/agent/daemon/main.o build/lib/liba.a | build/bin/other\n'
+        f'build/lib/liba.a: build/obj/lib/util/first.o build/obj/{directory}/second.o\n'
+        'build/bin/other: build/obj/rest/main.o\n',
+    )
+    repository.write('rest/main.c', 'int main(void) { return 0; }')
+    output = repository.lint('daemon', fails=not allowed)
+    assert (f'{directory}/second.c' in output) == (not allowed)
+    # A library that calls up into the daemon is an error of its own.
+    passes = allowed and not directory.startswith('agent/daemon')
+    output = repository.lint('processes', fails=not passes)
+    assert ('must not be linked into holdfastd' in output) == (not allowed)
+
+
+def test_code_of_the_daemon_runs_only_in_the_daemon(repository):
+    repository.write('agent/daemon/main.c', 'int main(void) { return 0; }')
+    repository.lint('processes')
+    repository.write('agent/daemon/a.c', 'int shared(void) { return 0; }')
+    repository.write('agent/helpers/main.c', 'int shared(void); int main() { return shared(); }')
+    output = repository.lint('processes', fails=True)
+    assert 'agent/daemon/a.c: is not linked into holdfastd' in output
+    assert 'agent/helpers/main.c: uses shared of agent/daemon/a.c' in output
+
+
 def test_duplicate_global_symbol(repository):
     common = 'static int hidden; int main(void) { return hidden; }\n'
     repository.write('one/a.c', common + 'int count; void probe(void) {}\n')
