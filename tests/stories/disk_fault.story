@@ -97,6 +97,39 @@ story a group that the kernel does not block is never released
 	the disk of n0 hangs; wait 1min; n0 is leased; n1 runs none of r0 r1
 	event VOLUME_DISK_WAIT once
 
+condition n0 keeps the group: n0 is leased and n1 runs none of r0 r1 and no event VOLUME_DISK_HUNG
+
+story a group that is not isolated, or has no eBPF lease filter, is never released
+	started with lease_suffices=no; the disk of n0 hangs; wait 12s; n0 keeps the group
+	a volume on 3 nodes with 1 witness; give g0 lease_suffices=yes; boot all; wait 3s
+	the disk of n0 hangs; wait 12s; n0 keeps the group
+
+story a unit that may have been started by hand, without isolation, is not released by the lease
+	a volume on 3 nodes with 1 witness; give g0 lease_suffices=yes; give r0 start_timeout_us=1min
+	set slow_start[n0]={r0}; boot with kernels and a stall timeout of 1s; wait 3s
+	n0.r0 = RESOURCE_STARTING; set DRBD.left[n0]=yes; the disk of n0 hangs; wait 12s
+	n0 keeps the group; event VOLUME_DISK_WAIT once
+
+story a group with a leak is not released by the lease (K23)
+	an isolated group; n0 gets LEAK resource=r1 kind=LEAK_TEMPORARY text=""
+	the disk of n0 hangs; wait 12s; n0 keeps the group
+	an isolated group; n0 gets LEAK resource=r1 kind=LEAK_PROVEN text=""; wait 100ms
+	n0 gets LEAK resource=r1 kind=LEAK_NONE text=""
+	the disk of n0 hangs; wait 12s; n0 keeps the group
+
+story a group is released only when its addresses are removed
+	a volume on 3 nodes with 1 witness; give g0 lease_suffices=yes
+	give r1 address=yes stop_timeout_us=1min
+	boot with kernels and a stall timeout of 1s; wait 3s; the disk of n0 hangs; wait 12s
+	event VOLUME_DISK_HUNG once; n1 runs none of r0 r1
+	r1 succeeds on n0; wait 1s; n1 runs r0 r1
+
+story a group in maintenance mode, or one that is being stopped, is not handed over
+	an isolated group; request GROUP_SUSPEND of g0 -> ACCEPTED
+	the disk of n0 hangs; wait 12s; n0 keeps the group
+	an isolated group; the disk of n0 hangs; n0 submits GROUP_STOP of g0; wait 12s
+	n0 keeps the group
+
 story a sound group that could not fail over is not sacrificed
 	a volume on 3 nodes with 1 witness; give g0 lease_suffices=yes
 	add group g1 like g0 with failover_manual=yes; add resource r2 like r1 with group=g1 n_deps=0

@@ -37,6 +37,21 @@ story a group that the kernel does not block is not parked, and does not stay pa
 	a parkable group; start; the network fails for 100ms
 	n0 gets PREREQ prereq=PREREQ_NO_LINK unfiltered=yes text=""; wait 10ms; n0 runs none of r0 r1
 
+story without the eBPF lease filter, nothing is parked
+	a parkable group; boot all; settle; the network fails for 100ms; n0 runs none of r0 r1
+
+story a group does not resume if the cluster has agreed on another configuration meanwhile
+	a parkable group with failover_delay_us=30s; start; isolate n0; wait 1s
+	for n in n1 n2: $n gets CONFIG_READY hash=0x200
+	wait 100ms; n1 requests CONFIG with value=0x200 -> ACCEPTED
+	reconnect n0; wait 200ms; event GROUP_PARKED; no event GROUP_UNPARKED; event PARKING_ENDED
+
+story nothing is parked while the members change
+	a parkable group; start
+	for n in all: $n gets CONFIG_READY hash=0x200 changes_members=yes
+	wait 100ms; n0 requests CONFIG with value=0x200 -> ACCEPTED
+	the network fails for 100ms; n0 runs none of r0 r1; no event GROUP_PARKED
+
 story a service that exits while it is parked has not failed
 	a parkable group; start; r1 ends on n0; wait 100ms; g0 on n0
 	the network fails for 100ms; r1 ends on n0; wait 10ms; n0 runs none of r0
@@ -134,11 +149,21 @@ story an owner that is readmitted with an excluded lease is not adopted (L32)
 	isolate n1; restore n0 n2; within 200ms n0.view.members = {n0,n2}; no event GROUP_PARKED
 	wait 3s; g0 on n0; event GROUP_PARKED; no event GROUP_UNPARKED
 
+story a node parks nothing with a lease that is older than its configuration (L32)
+	a parkable group; configure lease_us=500ms; start; isolate n0; within 1s n1.view.members = {n1,n2}
+	isolate n1; restore n0 n2; within 200ms n0.view.members = {n0,n2}; n0 is reconfigured
+	wait 3s; g0 on n0; event LEASE_EXPIRED; no event GROUP_PARKED
+
 story a restarted node does not vouch, but the others may be a majority without it (L31)
 	a parkable group; start; the network fails for 1s; power off n2; boot n2
 	restore n0 n2; within 1s g0 on n0; no event GROUP_UNPARKED
 	a parkable group; start; the network fails for 1s; power off n2; boot n2
 	restore all; within 1s g0 on n0; nothing was restarted
+
+story a restarted node does not vouch for a record of the last epoch of its reserve (L31, P2)
+	a parkable group; start; isolate n0 n1 n2; power off n2; wait 1s
+	set disk[n2].epoch_reserve=n0.g0.desired.version.epoch; boot n2
+	restore n0 n2; within 1s g0 on n0; no event GROUP_UNPARKED
 
 story a group resumes only when the groups that were reassigned have stopped (L8)
 	a parkable group with failover_delay_us=2s; a second group; start
