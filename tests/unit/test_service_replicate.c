@@ -1,0 +1,657 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * `holdfast service add --replicate` (docs/design/applications.md, "Moving data to a volume"). The
+ * real command runs the real steps, mkfs.ext4 and rsync. The volume is a loop device, and each of
+ * the nodes n1 and n2 has its own /run/srv and its own units. The daemon and systemd are faked.
+ */
+#include "cli/call.h"
+#include "cli/commands/config.h"
+#include "cli/commands/volume.h"
+#include "cli/service/service.h"
+#include "include/ipc/volume.h"
+#include "include/proc.h"
+#include "lib/util/program.h"
+#include "tests/unit/fake.h"
+#include "tests/unit/loop_device.h"
+#include "tests/unit/step_fixture.h"
+
+#include <linux/loop.h>
+#include <sys/ioctl.h>
+#include <sys/statvfs.h>
+#include <sys/xattr.h>
+
+#define UNIT	  "app.service"
+#define DIRECTORY "/run/srv/data"
+#define DEVICE	  VOLUME_DEVICES "app-data"
+#define GUARD	  "units/" UNIT ".d/holdfast-app-data.conf"
+/* The command ends with this code when it applies the configuration that starts the service. */
+#define APPLIED	    100
+#define NOSYMFOLLOW 0x2000 /* a flag of statvfs() that glibc lacks */
+
+/* The command and each step run in child processes, so this is in shared memory. */
+static struct world {
+	/* The situation. */
+	bool is_protected;	   /* the service is in the cluster already */
+	const char *owner;	   /* where the cluster runs it */
+	const char *owner_later;   /* the same after the first pass */
+	const char *last_writes;   /* a shell command that the service runs while it stops */
+	const char *keeps_running; /* a node on which the stop has no effect */
+	const char *failing_step;  /* as in `log` */
+	int rsync_status[2];	   /* of each pass, if not 0 */
+	bool copy_is_terminated;   /* in its last pass */
+	bool config_is_refused;
+
+	/* The state of the cluster. */
+	char notes[256]; /* of the volume; empty if it does not exist */
+	bool running;
+	bool copy_succeeded;
+	unsigned int passes;
+	unsigned long source_flags, target_flags; /* of the mounts that rsync has used */
+	char log[4096];				  /* steps and commands, each followed by ";" */
+	int loop;
+} * w;
+
+/* ---- systemd, and the programs on a node ---- */
+
+__typeof__(application_run) __real_application_run;
+__typeof__(proc_run_command) __real_proc_run_command;
+__typeof__(poll) __real_poll;
+
+static const char *get_word(const json_t *command, size_t i)
+{
+	return json_string_value(json_array_get(command, i)) ?: "";
+}
+
+/* Runs `holdfast-tool copy` to its end, as the arguments of systemd-run describe it. */
+static void run_transient_unit(const json_t *command)
+{
+	size_t n = json_array_size(command);
+	const char *argv[] = {"copy", get_word(command, n - 2), get_word(command, n - 1), NULL};
+	pid_t pid = must_fork();
+
+	if (pid != 0) {
+		w->copy_succeeded = wait_exit_code(pid) == 0;
+		return;
+	}
+	for (size_t i = 0; i < n; i++) {
+		const char *word = get_word(command, i);
+
+		if (strstr(word, "--setenv="))
+			(void)putenv(format_text("%s", strchr(word, '=') + 1));
+		if (strstr(word, "StandardOutput=append:") &&
+		    !freopen(strchr(word, ':') + 1, "a", stdout))
+			abort();
+	}
+	(void)dup2(STDOUT_FILENO, STDERR_FILENO);
+	program_invocation_short_name = (char *)"holdfast";
+	exit(migrate_copy_main(3, (char **)argv));
+}
+
+FAKE(bool, application_run)
+(const json_t *command, const char *user, uint64_t timeout_us, bool with_errors, char **ret_output)
+{
+	if (strstr(get_word(command, 0), "wipefs"))
+		return __real_application_run(command, user, timeout_us, with_errors, ret_output);
+	if (strstr(get_word(command, 0), "systemd-run"))
+		run_transient_unit(command);
+	*ret_output = strdup("");
+	return true;
+}
+
+FAKE(const char *, unit_get_string)(const char *, const char *, const char *)
+{
+	return w->copy_succeeded ? "exited" : "failed";
+}
+
+FAKE(int, program_find_executable)(const char *name, char ret[PATH_MAX])
+{
+	(void)strcpy(ret, name);
+	return 0;
+}
+
+static unsigned long get_mount_flags(const char *path)
+{
+	struct statvfs st;
+
+	return statvfs(path, &st) == 0 ? st.f_flag : 0;
+}
+
+FAKE(int, proc_run_command)(const struct proc_program *program, struct proc_output *output)
+{
+	size_t n = 0;
+
+	if (strcmp(program->argv[0], "rsync") != 0)
+		return __real_proc_run_command(program, output);
+	while (program->argv[n])
+		n++;
+	w->source_flags = get_mount_flags(program->argv[n - 2]);
+	w->target_flags = get_mount_flags(program->argv[n - 1]);
+	w->passes++;
+	if (!w->running && w->copy_is_terminated)
+		_exit(0); /* For systemd, SIGTERM is a successful end. */
+	return __real_proc_run_command(program, output) ?: w->rsync_status[!w->running];
+}
+
+/* ---- the nodes ---- */
+
+static json_t *run_step_on_node(const json_t *call)
+{
+	const char *node = field_get_string(call, "node");
+
+	if (unshare(CLONE_NEWNS) < 0 ||
+	    mount(in_scratch(node), "/run/srv", NULL, MS_BIND | MS_REC, NULL) < 0 ||
+	    mount("/run/srv/units", "/etc/systemd/system", NULL, MS_BIND, NULL) < 0)
+		abort();
+	return migrate_run_step(UNIT, field_get_string(call, "step"),
+				json_object_get(call, "input"));
+}
+
+static json_t *run_node_step(const char *node, const char *step, json_t *input)
+{
+	json_auto_t *call =
+		json_pack("{s:s, s:s, s:o}", "node", node, "step", step, "input", input);
+
+	return run_step_in_child(run_step_on_node, call);
+}
+
+/* Logs a step or a command, and returns whether it may succeed. */
+static bool begin_step(const char *first, const char *second)
+{
+	const char *name = format_text("%s %s", first, second);
+	size_t n = strlen(w->log);
+
+	(void)snprintf(w->log + n, sizeof w->log - n, "%s;", name);
+	return !w->failing_step || strcmp(name, w->failing_step) != 0;
+}
+
+static void stop_service(void)
+{
+	if (w->running && w->last_writes &&
+	    !succeeds("set -e; cd %s/n1/data; %s", scratch, w->last_writes))
+		abort();
+	w->running = false;
+}
+
+static json_t *answer_unit_step(const char *node, const char *step, json_t *input)
+{
+	if (!begin_step(node, step))
+		return json_pack("{s:s}", "failure", "the test has failed this step");
+	if (strcmp(step, "inspect") == 0)
+		return json_pack("{s:b}", "running",
+				 strcmp(node, w->keeps_running
+						      ?: w->running ? "n1"
+								    : "") == 0);
+	if (strcmp(step, "stop") == 0)
+		stop_service();
+	else if (strcmp(step, "start") == 0)
+		w->running = true;
+	else
+		return run_node_step(node, step, input);
+	return json_pack("{s:b}", "done", true);
+}
+
+/* ---- the daemon ---- */
+
+static json_t *list_volumes(void)
+{
+	if (!*w->notes)
+		return json_pack("{s:[]}", "volumes");
+	return json_pack("{s:[{s:s, s:s, s:s, s:[{s:s}, {s:s}]}]}", "volumes", "name", "app-data",
+			 "group", "app-data", "notes", w->notes, "replicas", "node", "n1", "node",
+			 "n2");
+}
+
+FAKE(json_t *, call_agent)(struct cli *cli, const char *method, json_t *parameters, uint64_t)
+{
+	if (strcmp(method, "UnitStep") == 0)
+		return json_pack("{s:o?}", "output",
+				 answer_unit_step(cli->host, field_get_string(parameters, "step"),
+						  json_object_get(parameters, "input")));
+	if (!begin_step("call", method)) {
+		cli->failure = CLI_FAILED;
+		return NULL;
+	}
+	if (strcmp(method, "VolumeList") == 0)
+		return list_volumes();
+	if (strcmp(method, "StorageCheck") == 0)
+		return json_pack("{s:{s:i}}", "output", "free_bytes", 1 << 30);
+	if (strcmp(method, "JobGet") == 0)
+		return json_pack("{s:{s:s}}", "job", "state", "succeeded");
+	if (json_object_get(parameters, "notes"))
+		(void)strcpy(w->notes, field_get_string(parameters, "notes"));
+	return json_object();
+}
+
+FAKE(json_t *, call_get_status)(struct cli *)
+{
+	return json_pack("{s:s, s:[{s:s, s:s, s:s}]}", "self", "n1", "groups", "name", "app",
+			 "status", "Online", "current",
+			 w->passes && w->owner_later ? w->owner_later : w->owner);
+}
+
+FAKE(json_t *, service_run_command)(struct cli *, const char *const words[], FILE *)
+{
+	if (!begin_step(words[1], words[2]))
+		return NULL;
+	if (strcmp(words[1], "delete") == 0)
+		*w->notes = '\0';
+	if (strcmp(words[2], "app") == 0 && strcmp(words[1], "stop") == 0)
+		stop_service();
+	if (strcmp(words[2], "app") == 0 && strcmp(words[1], "start") == 0)
+		w->running = true;
+	return json_object();
+}
+
+FAKE(json_t *, service_apply_text)
+(struct cli *cli, const char *, const char *option, enum apply_output)
+{
+	if (option && strcmp(option, "--dry-run") == 0)
+		return json_object();
+	if (!w->config_is_refused)
+		cli_flush_and_exit(cli, APPLIED);
+	cli->failure = CLI_FAILED;
+	return NULL;
+}
+
+FAKE(void, service_make_plan)(struct service *, const char *)
+{
+}
+
+FAKE(bool, service_is_config_active)(struct cli *, const char *)
+{
+	return true;
+}
+
+FAKE(char *, config_fetch_text)(struct cli *)
+{
+	return strdup("");
+}
+
+FAKE(void, volume_configure_storage)(struct cli *, const char *)
+{
+}
+
+/* Skips the command's pauses. */
+FAKE(int, poll)(struct pollfd *fds, nfds_t n, int timeout_ms)
+{
+	return n ? __real_poll(fds, n, timeout_ms) : 0;
+}
+
+/* ---- the fixture ---- */
+
+/* The kernel releases the device when w->loop is closed, even after a crash. */
+static void attach_volume(void)
+{
+	struct loop_info64 info = {.lo_flags = LO_FLAGS_AUTOCLEAR};
+	struct stat st;
+
+	shell_in_scratch("truncate -s 16M volume");
+	shell("$ATTACH %s/volume >%s/device", scratch, scratch);
+	w->loop = open(strtok(scratch_read("device"), "\n"), O_RDWR | O_CLOEXEC);
+	assert_int_equal(ioctl(w->loop, LOOP_SET_STATUS64, &info), 0);
+	assert_int_equal(fstat(w->loop, &st), 0);
+	cover_directory("/dev");
+	shell("mkdir -p " VOLUME_DEVICES " && mknod -m 666 /dev/null c 1 3 && "
+	      "mknod /dev/urandom c 1 9");
+	assert_int_equal(mknod(DEVICE, S_IFBLK | 0600, st.st_rdev), 0);
+}
+
+static int setup(void **)
+{
+	w = mmap(NULL, sizeof *w, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	assert_true(w != MAP_FAILED);
+	*w = (struct world){.owner = "n1", .running = true};
+	root_scratch_new("/run");
+	attach_volume();
+	shell_in_scratch(
+		"mkdir -p /run/holdfast /run/srv mounted n1/units n2/units n1/data n2/data;"
+		"echo first >n1/data/table");
+	return 0;
+}
+
+static int teardown(void **state)
+{
+	(void)close(w->loop);
+	(void)munmap(w, sizeof *w);
+	return umount2("/dev", MNT_DETACH) | root_scratch_remove(state);
+}
+
+static enum cli_exit plan_and_replicate(struct cli *cli, const struct cli_args *args)
+{
+	struct service s = {
+		.cli = cli,
+		.unit = UNIT,
+		.resolved = json_pack("{s:[{s:s}]}", "units", "unit", UNIT),
+		.options = json_object(),
+		.plan = json_pack("{s:[s, s], s:s, s:s, s:s, s:b}", "nodes", "n1", "n2", "stem",
+				  "app", "group", "app", "volume_group", "vg", "protected",
+				  w->is_protected),
+		.replicas = json_array(),
+		.instances = json_pack("[{s:s, s:s, s:b, s:b}]", "node", "n1", "unit", UNIT,
+				       "running", w->running, "stop", true),
+	};
+
+	service_plan_replicas(&s, args);
+	service_carry_out_plan(&s);
+	return CLI_OK;
+}
+
+/* Runs the command with --from NODE, unless that is NULL. Returns its messages. */
+static const char *replicate_from(const char *node, int wanted_code)
+{
+	struct cli_args args = {.options = cli_find_command("service", "add")->options};
+	FILE *out = cli_capture_open();
+	struct cli cli = {.in = stdin, .out = out, .err = out, .command = "service add"};
+	const char *text;
+	int code;
+
+	args.value[cli_find_option(args.options, "--replicate") - args.options] = DIRECTORY;
+	args.value[cli_find_option(args.options, "--from") - args.options] = node;
+	*w->log = '\0';
+	w->passes = 0;
+	code = (int)cli_run_function_in_child(&cli, plan_and_replicate, &args, false);
+	text = keep_until_exit(cli_capture_finish(out));
+	if (code != wanted_code)
+		fail_msg("exit code %d after %s\n%s", code, w->log, text);
+	return text;
+}
+
+static const char *replicate(int wanted_code)
+{
+	return replicate_from(NULL, wanted_code);
+}
+
+static bool exists(const char *name)
+{
+	return access(in_scratch(name), F_OK) == 0;
+}
+
+static void mount_volume(void)
+{
+	assert_int_equal(mount(DEVICE, in_scratch("mounted"), "ext4", MS_RDONLY, NULL), 0);
+}
+
+static void unmount_volume(void)
+{
+	assert_int_equal(umount(in_scratch("mounted")), 0);
+}
+
+/* Compares the names, types, owners, modes, links, times and contents of all files. */
+static void expect_volume_to_equal(const char *directory)
+{
+	mount_volume();
+	shell_in_scratch("list() { cd $1; find . -printf '%%p %%y %%U:%%G %%m %%l ' "
+			 "\\( -type f -printf '%%n %%T@' -o -true \\) -printf '\\n' | sort; "
+			 "find . -type f -exec cksum {} + | sort; }; "
+			 "(list %s) >wanted; (list mounted) | diff wanted -",
+			 directory);
+	unmount_volume();
+	assert_has(w->notes, "\"complete\":true");
+}
+
+/* The service runs on its original again, and nothing of the attempt is left. */
+static void expect_undone(const char *message)
+{
+	assert_has(replicate(CLI_FAILED), message);
+	assert_true(exists("n1/data/table") && !exists("n1/data" ORIGINAL_SUFFIX));
+	assert_false(exists("n1/" GUARD) || exists("n2/" GUARD));
+	assert_true(w->running);
+	assert_string_equal(w->notes, "");
+}
+
+/* ---- the copy ---- */
+
+/* pytest, all cases: root */
+
+TEST(volume_has_the_last_writes_of_the_service, setup, teardown)
+{
+	for (int is_protected = 0; is_protected < 2; is_protected++) {
+		shell_in_scratch("rm -r n1/data*; mkdir n1/data; cd n1/data; "
+				 "for f in table deleted log turns; do echo first >$f; done");
+		*w = (struct world){.loop = w->loop, .owner = "n1", .running = true};
+		w->is_protected = is_protected;
+		/* The file "table" keeps its size and its time. */
+		w->last_writes = "touch -r table time; echo later >table; touch -r time table; "
+				 "rm deleted turns; mkdir turns; echo more >>log; echo new >new";
+		(void)replicate(APPLIED);
+		assert_string_equal(scratch_read("n1/data" ORIGINAL_SUFFIX "/table"), "later\n");
+		expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
+	}
+}
+
+TEST(copy_keeps_owners_modes_links_and_attributes, setup, teardown)
+{
+	/* user::rw- user:1:r-- group::--- mask::r-- other::--- */
+	static const uint32_t acl[] = {2,   0x60001, ~0U, 0x40002, 1,  0x00004,
+				       ~0U, 0x40010, ~0U, 0x00020, ~0U};
+	char value[sizeof acl];
+
+	shell_in_scratch("echo secret >secret; cd n1/data; mkdir -m 2750 sub; ln table sub/hard; "
+			 "ln -s %s/secret link; ln -s %s up; mkfifo fifo; truncate -s 32M sparse; "
+			 "touch .hidden; chown -h 1234:5678 . link sub table; chmod 710 .",
+			 scratch, scratch);
+	assert_int_equal(setxattr(in_scratch("n1/data/table"), "trusted.a", "b", 1, 0), 0);
+	assert_int_equal(setxattr(in_scratch("n1/data/table"), "system.posix_acl_access", acl,
+				  sizeof acl, 0),
+			 0);
+	(void)replicate(APPLIED);
+	expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
+	mount_volume();
+	assert_int_equal(getxattr(in_scratch("mounted/table"), "trusted.a", value, 1), 1);
+	assert_int_equal(getxattr(in_scratch("mounted/table"), "system.posix_acl_access", value,
+				  sizeof value),
+			 sizeof acl);
+	unmount_volume();
+
+	/* The service's account must not be able to redirect root's rsync with a link. */
+	assert_true(w->source_flags & w->target_flags & NOSYMFOLLOW);
+	assert_true(w->source_flags & w->target_flags & ST_NODEV);
+	assert_true(w->source_flags & ST_RDONLY);
+	shell_in_scratch("test \"$(stat -c '%%u:%%g %%a' n1/data)\" = '1234:5678 710'");
+}
+
+TEST(originals_are_kept_and_units_need_the_volume, setup, teardown)
+{
+	shell_in_scratch("echo standby >n2/data/table; mkdir n2/data" ORIGINAL_SUFFIX);
+	(void)replicate_from("n1", APPLIED);
+	assert_string_equal(scratch_read("n1/data" ORIGINAL_SUFFIX "/table"), "first\n");
+	assert_string_equal(scratch_read("n2/data" ORIGINAL_SUFFIX "2/table"), "standby\n");
+	shell_in_scratch("rmdir n1/data n2/data");
+	assert_has(scratch_read("n1/" GUARD), "\nConditionPathIsMountPoint=" DIRECTORY "\n");
+	assert_has(scratch_read("n2/" GUARD), "\nConditionPathIsMountPoint=" DIRECTORY "\n");
+}
+
+/* ---- before the point of no return ---- */
+
+TEST(another_writer_fails_the_last_pass, setup, teardown)
+{
+	_cleanup_close_ int writer = open(in_scratch("n1/data/table"), O_WRONLY | O_CLOEXEC);
+
+	expect_undone("still writes");
+}
+
+TEST(full_volume_fails_the_last_pass, setup, teardown)
+{
+	w->last_writes = "head -c 17M /dev/urandom >large";
+	expect_undone("cannot copy");
+}
+
+TEST(terminated_copy_is_not_complete, setup, teardown)
+{
+	w->copy_is_terminated = true;
+	expect_undone("cannot copy");
+}
+
+TEST(only_the_first_pass_may_miss_files, setup, teardown)
+{
+	for (int status = 23; status <= 24; status++) {
+		w->rsync_status[0] = w->rsync_status[1] = status;
+		expect_undone("cannot copy");
+		assert_int_equal(w->passes, 2);
+	}
+}
+
+TEST(last_pass_needs_a_service_that_has_stopped_everywhere, setup, teardown)
+{
+	w->keeps_running = "n1";
+	expect_undone("has not stopped on n1");
+	w->keeps_running = "n2";
+	expect_undone("has not stopped on n2");
+	w->keeps_running = NULL;
+	w->failing_step = "n2 inspect";
+	expect_undone("has not stopped on n2");
+}
+
+TEST(last_pass_needs_the_guard_on_every_node, setup, teardown)
+{
+	w->failing_step = "n2 add-guard";
+	expect_undone("without its volume");
+}
+
+TEST(copy_needs_the_volume_on_the_source_node, setup, teardown)
+{
+	w->failing_step = "move app-data";
+	expect_undone("cannot use volume");
+	assert_int_equal(w->passes, 0);
+}
+
+TEST(service_that_has_moved_meanwhile_is_not_switched, setup, teardown)
+{
+	w->is_protected = true;
+	w->owner_later = "n2";
+	expect_undone("has moved");
+}
+
+/* ---- after the point of no return ---- */
+
+static void expect_only_the_volume_to_count(void)
+{
+	assert_has(replicate(CLI_FAILED), "its data are on volumes");
+	assert_false(w->running);
+	assert_true(*w->notes && exists("n1/" GUARD) && exists("n2/" GUARD));
+}
+
+TEST(complete_volume_is_neither_deleted_nor_copied_again, setup, teardown)
+{
+	w->failing_step = "n2 set-aside";
+	expect_only_the_volume_to_count();
+	w->failing_step = NULL;
+	w->config_is_refused = true;
+	expect_only_the_volume_to_count();
+	w->config_is_refused = false;
+	(void)replicate(APPLIED);
+	assert_int_equal(w->passes, 0);
+	expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
+}
+
+TEST(originals_stay_until_the_volume_is_known_to_be_complete, setup, teardown)
+{
+	w->failing_step = "call VolumeModify";
+	expect_only_the_volume_to_count();
+	assert_true(exists("n1/data/table"));
+
+	/* The notes still say that the copy is incomplete, so a repetition copies again. */
+	shell_in_scratch("echo later >n1/data/table");
+	w->failing_step = NULL;
+	(void)replicate(APPLIED);
+	expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
+}
+
+/* ---- the choice of the data ---- */
+
+TEST(data_come_from_the_only_node_that_has_any, setup, teardown)
+{
+	shell_in_scratch("mv n1/data/table n2/data");
+	(void)replicate(APPLIED);
+	expect_volume_to_equal("n2/data" ORIGINAL_SUFFIX);
+}
+
+TEST(administrator_chooses_between_two_nodes_with_data, setup, teardown)
+{
+	shell_in_scratch("echo other >n2/data/table");
+	assert_has(replicate(CLI_USAGE), "--from");
+	assert_int_equal(w->passes, 0);
+	(void)replicate_from("n2", APPLIED);
+	expect_volume_to_equal("n2/data" ORIGINAL_SUFFIX);
+}
+
+TEST(data_of_a_protected_service_come_from_its_owner, setup, teardown)
+{
+	shell_in_scratch("echo other >n2/data/table");
+	w->is_protected = true;
+	w->owner = "n2";
+	assert_has(replicate_from("n1", CLI_FAILED), "runs on n2");
+	(void)replicate(APPLIED);
+	expect_volume_to_equal("n2/data" ORIGINAL_SUFFIX);
+}
+
+TEST(missing_or_emptied_directory_is_not_taken_for_the_data, setup, teardown)
+{
+	shell_in_scratch("mv n1/data n1/data" ORIGINAL_SUFFIX);
+	assert_has(replicate(CLI_FAILED), "does not exist");
+	shell_in_scratch("mkdir n1/data");
+	assert_has(replicate(CLI_FAILED), "is empty");
+}
+
+/* ---- single steps ---- */
+
+/* Returns the field `key` of the step's reply on n1, or "". */
+static const char *ask_n1(const char *step, const char *path, const char *key)
+{
+	json_auto_t *reply = run_node_step("n1", step,
+					   json_pack("{s:s, s:s, s:s}", "directory", path, "device",
+						     path, "volume", "app-data"));
+
+	assert_non_null(reply);
+	return format_text("%s", field_get_string(reply, key));
+}
+
+TEST(directory_that_an_account_can_replace_is_not_used, setup, teardown)
+{
+	static const char *const steps[] = {"begin-copy", "set-aside", "add-guard"};
+	static const char *const paths[] = {DIRECTORY "/sub", DIRECTORY "/link",
+					    DIRECTORY "/link/sub", "/run/srv/alias"};
+
+	shell_in_scratch("cd n1; mkdir -p data/sub private/sub; ln -s ../private data/link; "
+			 "ln -s data alias; chown -hR nobody data");
+	EACH (path, paths) {
+		assert_string_equal(ask_n1("inspect-directory", *path, "directory"), DIRECTORY);
+		EACH (step, steps)
+			assert_has(ask_n1(*step, *path, "failure"), "leads to");
+	}
+}
+
+TEST(directories_that_the_node_needs_are_refused, setup, teardown)
+{
+	static const struct {
+		const char *path, *failure;
+	} rows[] = {
+		{"/etc", "contains /etc/holdfast"},   {"/var/lib", "contains /var/lib/holdfast"},
+		{"/usr", "contains /usr/libexec"},    {"/run/srv/units/../data", "is mounted"},
+		{"/run/srv/data/sub", "is mounted"},  {"/run/srv/shared", "all users share"},
+		{"/run/srv/file", "is no directory"}, {"/run/srv/two\nlines", "character"},
+		{"data", "not an absolute path"},
+	};
+
+	shell_in_scratch("cd n1; mkdir data/sub; mount -t tmpfs test data/sub; "
+			 "mkdir -m 1777 shared; touch file");
+	EACH (row, rows)
+		assert_has(ask_n1("inspect-directory", row->path, "failure"), row->failure);
+}
+
+TEST(only_an_empty_and_unused_disk_becomes_a_volume_group, setup, teardown)
+{
+	static const char *const steps[] = {"inspect-empty-disk", "use-empty-disk"};
+	int holder = open(DEVICE, O_RDONLY | O_EXCL | O_CLOEXEC);
+
+	EACH (step, steps)
+		assert_has(ask_n1(*step, DEVICE, "failure"), strerror(EBUSY));
+	(void)close(holder);
+	EACH (step, steps) {
+		assert_string_equal(ask_n1(*step, DEVICE, "failure"), "");
+		assert_has(ask_n1(*step, in_scratch("volume"), "failure"), "as a disk");
+	}
+	shell("mkfs.ext4 -q " DEVICE);
+	EACH (step, steps)
+		assert_has(ask_n1(*step, DEVICE, "failure"), "is not empty");
+}
