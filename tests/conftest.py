@@ -56,6 +56,11 @@ def pytest_addoption(parser):
         action='store_true',
         help='write the durations of this run to tests/harness/durations.txt',
     )
+    parser.addoption(
+        '--failure-log',
+        default='build/failures.log',
+        help='the file to which failures are appended, relative to the top of the tree',
+    )
 
 
 def pytest_configure(config):
@@ -67,7 +72,7 @@ def pytest_configure(config):
     if not is_worker(config):
         directory = os.environ[SESSION_VARIABLE] = tempfile.mkdtemp(prefix='holdfast-session-')
         config.add_cleanup(lambda: shutil.rmtree(directory))
-        config.pluginmanager.register(FailureLog(config.rootpath / 'build/failures.log'))
+        config.pluginmanager.register(FailureLog(config.rootpath / config.option.failure_log))
         # Detect the privileges once, so that the xdist workers inherit the result.
         environment.privilege_level()
 

@@ -210,7 +210,7 @@ def sandbox():
 
 
 def mutants(paths):
-    """Each mutant of the simulator must still apply to the source (tests/sim/mutant)."""
+    """Each mutant must still apply to the source (tests/sim/mutant, tests/mutants)."""
     for path in paths:
         changes = re.findall(
             r'^(?:file ([^\n]*)|<<<<\n(.*?)\n====\n(.*?)\n?^>>>>)$',
