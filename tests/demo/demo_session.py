@@ -53,10 +53,6 @@ Operate the cluster (holdfast connects to node {node}, or to another node if you
 
 {web_ui}
 
-These commands of the README do not apply to the demo:
-  holdfast node add                 # needs another machine
-  holdfast import                   # needs the configuration of another cluster manager
-
 Press Enter here to stop the cluster.'''
 WEB_UI = f'''Open the web UI (user {USER}, password {PASSWORD}), or use the REST API:
   xdg-open {{url}}

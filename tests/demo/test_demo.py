@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that the demo shows a failover, and that the documented commands work in the cluster that
+"""Tests that the demo shows a failover, and that the commands it prints work in the cluster that
 it leaves running."""
 import contextlib
 import json
@@ -30,11 +30,6 @@ def commands_in(text):
     return [line.partition(' #')[0].strip() for line in text.splitlines() if line.startswith('  ')]
 
 
-def readme_commands():
-    with open(f'{TOP}/README.md', encoding='utf-8') as readme:
-        return commands_in(re.search(r'^## Use it\n(.*?)(^## |\Z)', readme.read(), re.M | re.S)[1])
-
-
 class Visitor:
     """Reads the output of `make demo KEEP=1`, and types commands into another terminal."""
 
@@ -46,9 +41,8 @@ class Visitor:
                 break
         print(self.output)
         instructions = self.output.partition('In another terminal')[2]
-        offered, _, excluded = instructions.partition('do not apply')
-        assert excluded, 'the demo did not hand over a cluster'
-        self.offered, self.excluded = commands_in(offered), commands_in(excluded)
+        assert 'Press Enter' in instructions, 'the demo did not hand over a cluster'
+        self.offered = commands_in(instructions)
         self.directory = self.offered[0].split()[1]
 
     def printed(self, start):
@@ -133,32 +127,19 @@ def check_break_and_repair(visitor):
     visitor.wait_healthy()
 
 
-def check_web_ui(visitor, command):
-    """Runs a web UI command from the README in the form that the demo prints. The README's own form
-    cannot be used, because it names a different host and user.
-    """
-    if command.startswith('xdg-open'):
-        url = visitor.printed('xdg-open').split()[1]
-        assert '<html' in visitor.run(f'curl -sSfL --compressed --noproxy 127.0.0.1 {url}')
-        return
+def check_web_ui(visitor):
+    url = visitor.printed('xdg-open').split()[1]
+    assert '<html' in visitor.run(f'curl -sSfL --compressed --noproxy 127.0.0.1 {url}')
     curl = visitor.printed('curl')
-    assert curl.endswith(command[command.index('/api/') :])
     assert json.loads(visitor.run(f'{curl} -sSf'))['groups'][0]['name'] == 'web'
     assert '401' in visitor.attempt(curl.replace('demo:demo', 'demo:wrong') + ' -sSf')[1]
 
 
-def check_readme_commands(visitor, web_ui):
+def check_offered_commands(visitor, web_ui):
     assert ('No web UI or REST API: ' in visitor.output) != web_ui
-    commands = [
-        command for command in readme_commands() if not command.startswith(tuple(visitor.excluded))
-    ]
-    assert len(commands) >= 8
+    commands = [command for command in visitor.offered if command.startswith('holdfast ')]
+    assert len(commands) >= 7
     for command in commands:
-        if command.startswith(('xdg-open', 'curl')):
-            if web_ui:
-                check_web_ui(visitor, command)
-            continue
-        assert command in visitor.offered, 'the demo must offer or exclude each README command'
         if '--watch' in command:
             with visitor.start(command) as process:
                 assert any(line.startswith('healthy') for line in process.stdout)
@@ -167,12 +148,14 @@ def check_readme_commands(visitor, web_ui):
         visitor.run(command)
         if 'group move' in command:
             wait('the service to move', lambda: visitor.serving_node() != node)
-        elif 'may reboot' in command:
+        elif 'may reboot --take' in command:
             assert visitor.attempt('holdfast status')[0] != 0
-            visitor.run(visitor.printed('holdfast may reboot --release'))
+            continue  # The next command returns the lock.
         elif 'config apply' in command:
             assert 'interval = "2s"' in visitor.run('holdfast config show')
         visitor.wait_healthy()
+    if web_ui:
+        check_web_ui(visitor)
 
 
 def check_stop(visitor, interrupt=False):
@@ -207,7 +190,7 @@ def check_stop(visitor, interrupt=False):
 def test_demo(options, mode):
     with visit(mode, options) as visitor:
         check_break_and_repair(visitor)
-        check_readme_commands(visitor, web_ui=environment.has_other_users())
+        check_offered_commands(visitor, web_ui=environment.has_other_users())
         check_stop(visitor)
 
 
@@ -220,7 +203,7 @@ def test_demo(options, mode):
 def test_demo_without_privileges(name, mode):
     with visit(mode, prefix=['tests/run-unprivileged', '--network', name]) as visitor:
         check_break_and_repair(visitor)
-        check_readme_commands(visitor, web_ui=name == 'container')
+        check_offered_commands(visitor, web_ui=name == 'container')
         check_stop(visitor)
 
 

@@ -9,7 +9,7 @@ import pytest
 import stock
 from lib import TOP, sh
 from machines import StockMachines
-from test_guides import CURL, join
+from test_guides import CURL
 from test_installed_paths import check_installed_paths
 
 pytestmark = [pytest.mark.root, pytest.mark.stock]
@@ -32,31 +32,53 @@ def test_machine_is_unmodified_and_confined(use_cluster):
         assert 'net_admin' in capabilities and not re.search('sys_(time|module)', capabilities)
 
 
-def readme_command(start):
+def read_readme_example():
+    """Returns each code block of the README's example as a list of (command, hosts). The hosts are
+    those that the comment after the command names."""
     text = Path(TOP, 'README.md').read_text(encoding='utf-8')
-    return re.search(rf'(?m)^    ({start}[^#\n]*)', text)[1].strip()
+    section = re.search(r'(?ms)^## Example.*?(?=^## )', text)[0]
+    blocks = []
+    for block in re.findall(r'(?m)(?:^    .*\n)+', section):
+        lines = [line.split('# on ') for line in block.splitlines()]
+        blocks.append([(c.strip(), re.findall(r'n\d|client', hosts)) for c, hosts in lines])
+    return blocks
 
 
-def test_readme_protects_nginx(use_cluster):
+def type_commands(c, block):
+    """Runs the commands in order and once each. `setup` keeps running during the `join` commands
+    that follow it, and supplies their codes."""
+    waiting = []
+    for command, hosts in block:
+        if command.startswith('holdfast setup'):
+            waiting.append(c.terminal(*hosts, command))
+        elif command.startswith('holdfast join'):
+            printed = waiting[0].expect(r'(holdfast join \S+)\s.*?code: (\S+)\s')
+            assert command.removesuffix(' --witness') == printed[1]
+            waiting.append(c.terminal(*hosts, command))
+            waiting[-1].expect('(?i)code.*: ')
+            waiting[-1].child.sendline(printed[2])
+        else:
+            for terminal in waiting:
+                assert terminal.finish() == 0, terminal.output
+            waiting = []
+            assert hosts, f'the README does not say where to run "{command}"'
+            for host in hosts:
+                c.run(host, command)
+
+
+def test_readme_example(use_cluster):
+    installation, after_failure = read_readme_example()
     c = use_cluster(StockMachines(3, holdfast=None)).up()
-    for node in c.names:
-        c.run(node, readme_command(r'apt install \./').replace('deb13', f'deb{stock.RELEASE}'))
-    answers = {'name': 'front', 'floating': '10.0.0.100/24', 'arbiter': ''}
-    join(c, readme_command('holdfast setup'), 'n2', readme_command('holdfast join'), '', answers)
-    c.wait_for('client', 'ping -c 1 -W 1 10.0.0.100')
-    command, _, option = readme_command('holdfast join.*--witness').rpartition(' ')
-    join(c, readme_command('holdfast node add'), 'n3', command, option)
-    c.wait_healthy()
+    type_commands(c, installation)
     for node in 'n1', 'n2':
-        c.run(node, readme_command('apt install nginx'))
         c.run(node, 'hostname >/var/www/html/index.html')
-    c.run('n1', readme_command('holdfast service add nginx'))
     for _ in range(2):
         owner = c.wait_for('client', f'{CURL} http://10.0.0.100/').strip()
         (standby,) = {'n1', 'n2'} - {owner}
         c.run(standby, 'systemctl is-active nginx', status=3)
         c.die(owner)
         c.wait_for('client', f'{CURL} http://10.0.0.100/ | grep {standby}')
+        type_commands(c, after_failure)
         c.boot(owner)
         c.wait_healthy()
 

@@ -26,8 +26,8 @@ nodes = ( { name = "vm1"; links = [ "10.77.0.1", "10.78.0.1" ]; },
           { name = "vm3"; links = [ "10.77.0.3", "10.78.0.3" ]; witness = true; } );
 groups = ();
 '''
-README = pathlib.Path(HERE, '../../README.md').read_text(encoding='utf-8').replace('\\\n', '')
-ADD_DATABASE = re.search('(holdfast service add mariadb .*) --from', README)[1] + ' --yes'
+GUIDE = pathlib.Path(HERE, '../../docs/volumes.md').read_text(encoding='utf-8')
+ADD_DATABASE = re.search('(holdfast service add mariadb .*) --empty-disk', GUIDE)[1] + ' --yes'
 ADD_DATABASE = ADD_DATABASE.replace('10.0.0.100', DATABASE)
 
 
@@ -43,7 +43,7 @@ def set_up():
     install(ALL)
     for i in HOSTS:
         guest(i, 'systemctl disable --now nmbd')
-        guest(i, re.search(r'sed .*bind-address.*\n.*', README)[0])
+        guest(i, re.search(r'sed .*bind-address.*\n.*', GUIDE)[0])
     for i in ALL:
         guest(
             i,

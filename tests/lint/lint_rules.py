@@ -14,6 +14,7 @@ from lint_tools import execute
 
 LICENCE = 'SPDX-License-Identifier: GPL-3.0-or-later'
 MAX_CYCLE = 3
+README_WORDS_MAX = 900  # as `wc -w` counts them
 UNDEFINED = ('U', 'w')
 
 DAEMON = 'build/bin/holdfastd'
@@ -167,6 +168,9 @@ def readmes(directories):
     for directory in sorted({*directories, 'include', 'udev', 'packaging', 'docs', 'tests'}):
         if os.path.isdir(directory) and not os.path.exists(f'{directory}/README.md'):
             yield f'{directory}: no README.md'
+    words = len(snapshot('README.md').text.split()) if os.path.exists('README.md') else 0
+    if words > README_WORDS_MAX:
+        yield f'README.md: {words} words, more than {README_WORDS_MAX}; move details to the manual'
 
 
 def units(paths):

@@ -324,6 +324,15 @@ def test_claim_is_too_strong(repository, name, text, finding):
     assert re.search(f'^{name}:.*{finding}', repository.lint('claims', fails=True), re.M)
 
 
+def test_main_readme_is_too_long(repository):
+    for directory in 'lib/util', 'include', 'udev', 'packaging', 'docs', 'tests':
+        repository.write(f'{directory}/README.md', 'word\n' * 901)
+    repository.write('README.md', 'word\n' * 900)
+    repository.lint('readmes')
+    repository.write('README.md', 'word\n' * 901)
+    assert 'README.md: 901 words' in repository.lint('readmes', fails=True)
+
+
 @pytest.mark.parametrize(
     'name, text, lines',
     [
