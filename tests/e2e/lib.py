@@ -94,6 +94,9 @@ STATES = {
 seen_states = set()
 # test_whole_run.py reads this file to check that every status value has occurred.
 SEEN_STATES_FILE = os.path.join(BUILD, 'seen-states')
+# The heartbeat timeouts that the clusters of the current test have reported as configured. Only a
+# longer pause of the machine excuses a failure (tests/harness/README.md).
+seen_detection_times_ms = set()
 cluster_numbers = itertools.count(1)
 # The fixtures close these clusters if a test fails before it has registered them for cleanup.
 open_clusters = []
@@ -105,6 +108,14 @@ class Failure(AssertionError):
 
 class SafetyViolation(Failure):
     """A crash or a double start that the test has not declared."""
+
+
+class LimitExceeded(Failure):
+    """A measured duration has reached the limit that the test sets for it."""
+
+    def __init__(self, what, limit_ms):
+        super().__init__(what)
+        self.limit_ms = limit_ms
 
 
 class Skipped(Failure):
@@ -920,6 +931,7 @@ groups = {self.groups or self.default_groups()};
         except (OSError, KeyError, ValueError):
             return None
         record_states(status)
+        seen_detection_times_ms.add(status['timeout_us'] / 1000)
         return status
 
     def events(self, node, name=None):
@@ -1180,6 +1192,12 @@ def close_clusters():
 def check(condition, what):
     if not condition:
         raise Failure(what)
+
+
+def check_duration(measured_ms, limit_ms, what):
+    """Like check(), but a pause of the machine that is longer than the limit excuses a failure."""
+    if measured_ms >= limit_ms:
+        raise LimitExceeded(what, limit_ms)
 
 
 def check_safety(violations):

@@ -19,7 +19,7 @@ import time
 import pytest
 
 from lib import BIN, SETTLE_TIME, TOP, VIP, Cluster, Varlink
-from lib import build_helper, check, other_node, report, sh
+from lib import build_helper, check, check_duration, other_node, report, sh
 from test_configuration import kill_during_apply
 
 pytestmark = pytest.mark.netns
@@ -445,7 +445,7 @@ def test_pair_tolerates_lossy_gateway(use_cluster, detection, drops):
     since = w.now()
     time.sleep(4)  # observe for several lease periods; random loss could let any of them expire
     outage = w.outage_ms(since, w.now())
-    check(outage < 200, f'{outage:.0f} ms without service while nothing happened')
+    check_duration(outage, 200, f'{outage:.0f} ms without service while nothing happened')
     report(f'no break over {outage:.0f} ms')
 
 

@@ -12,7 +12,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from lib import BIN, VIP, Cluster, Failure, check_single_owner, report, sh
+from lib import BIN, VIP, Cluster, Failure, check_duration, check_single_owner, report, sh
 
 pytestmark = pytest.mark.netns
 
@@ -181,7 +181,7 @@ interval = "1s"; } );'''
     check({n: c.pid(n) for n in c.names} == pids, 'an agent was restarted')
     check_single_owner(w, since, w.now())
     gap = w.outage_ms(since, until)
-    check(gap < 300, f'{gap} ms without an answer')
+    check_duration(gap, 300, f'{gap} ms without an answer')
     with open(f'{c.dir}/n1/conf.previous', encoding='utf-8') as f:
         check('detection_time = "1s"' in f.read(), 'the previous file is kept')
     report(f'three changes, longest gap {gap:.0f} ms')

@@ -13,7 +13,7 @@ import time
 
 import pytest
 
-from lib import BIN, TOP, check, check_single_owner, report, sh
+from lib import BIN, TOP, check, check_duration, check_single_owner, report, sh
 from power import PoweredCluster
 
 pytestmark = pytest.mark.netns
@@ -84,7 +84,7 @@ def check_rejoin(c, owner, heir, since):
     wait_fencing_ready(c)
     check(c.address_owners() == [heir], 'the group must stay where it is')
     outage = c.watch.outage_ms(before, c.watch.now())
-    check(outage < 150, f'an outage of {outage} ms when {owner} joined')
+    check_duration(outage, 150, f'an outage of {outage} ms when {owner} joined')
     check_single_owner(c.watch, since, c.watch.now())
 
 

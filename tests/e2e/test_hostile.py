@@ -25,6 +25,7 @@ from lib import (
     Varlink,
     build_helper,
     check,
+    check_duration,
     check_single_owner,
     other_node,
     report,
@@ -178,7 +179,7 @@ def test_heartbeat_flood(cluster):
     check(view_epochs(c) == epoch, f'views changed: {epoch}, {view_epochs(c)}')
     check(c.address_owners() == [owner], 'the group moved')
     check_single_owner(w, since, w.now())
-    check(outage < 200, f'the service was silent for {outage} ms')
+    check_duration(outage, 200, f'the service was silent for {outage} ms')
     now = c.status(owner)['counters']['refused']
     for reason in ('size', 'magic', 'version', 'key', 'hmac', 'sender', 'replay'):
         check(

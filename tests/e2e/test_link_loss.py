@@ -6,7 +6,8 @@ import time
 
 import pytest
 
-from lib import VIP, VIP6, Cluster, check, check_single_owner, realtime_priority, report, sh
+from lib import VIP, VIP6, Cluster
+from lib import check, check_duration, check_single_owner, realtime_priority, report, sh
 from test_hostile import start_served_watch
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
@@ -232,7 +233,7 @@ def test_addresses_flushed(use_cluster):
     check_no_failure(c, w, since)
     # Ignore the longest gap. A scheduling delay lengthens only one gap, whereas a growing back-off
     # would lengthen all later ones.
-    check(sorted(gaps)[-2] < GAP_MS, f'no answer for {gaps} ms')
+    check_duration(sorted(gaps)[-2], GAP_MS, f'no answer for {gaps} ms')
     report(f'longest silence {max(gaps):.0f} ms')
 
 

@@ -15,6 +15,19 @@ pytestmark = pytest.mark.compute
 # Each test fails in its first `runs` runs.
 SAMPLE = '''
 import os, pathlib, shutil, subprocess, time, pytest, harness, lib
+from unittest import mock
+
+def read_status(detection_ms):
+    reply = dict(parameters=dict(status=dict(timeout_us=detection_ms * 1000)))
+    with mock.patch('lib.Varlink') as varlink:
+        varlink().__enter__().call.return_value = reply
+        lib.Cluster.status(mock.Mock(), 'n1')
+
+def pause(*lengths_ms):
+    for ms in lengths_ms:
+        time.sleep(ms / 1000)
+        with open(harness.session_path('stalls'), 'a') as log:
+            print(lib.Watch.now(), f'!{{ms * 1000}}', file=log)
 
 @pytest.fixture
 def shared_clusters():
@@ -34,10 +47,7 @@ DOUBLE_START = 'pathlib.Path(c.dir, "app.double").touch(); '
 SHARED = 'request.getfixturevalue("shared_clusters"); c = lib.Cluster(); '
 LONE_CRASH = 'subprocess.run([shutil.copy("/bin/sh", "./holdfast-x"), "-c", "kill -SEGV $$"])'
 CLAIM = 'pathlib.Path(c.dir, "n1.log").write_text("holdfastd got no CPU time for 2 s"); '
-PAUSE = (
-    'time.sleep(0.2); '
-    'pathlib.Path(harness.session_path("stalls")).write_text(f"{lib.Watch.now()} !200000\\n"); '
-)
+PAUSE = 'read_status(100); pause(200); '
 MODULES = f'{TOP}/tests:{TOP}/tests/e2e'
 
 
@@ -93,6 +103,26 @@ def test_daemon_cannot_excuse_a_failure(tmp_path, excuse, status):
     assert run_sample(tmp_path, 'e2e', code).returncode == status
     log = (tmp_path / 'build/failures.log').read_text()
     assert 'waited 60 s for: a group' in log and 'got no CPU time' in log
+
+
+@pytest.mark.parametrize(
+    'code, status',
+    [
+        pytest.param('pause(*[49] * 8); assert False', 1, id='many short pauses'),
+        pytest.param('pause(200); assert False', 1, id='shorter than the detection time'),
+        pytest.param('pause(400); assert False', 0, id='longer than the detection time'),
+        pytest.param('pause(200); lib.check_duration(210, 150, "")', 0, id='longer than a limit'),
+        pytest.param('pause(100); lib.check_duration(210, 150, "")', 1, id='shorter than a limit'),
+    ],
+)
+def test_pause_is_compared_with_the_timers_of_the_test(tmp_path, code, status):
+    assert run_sample(tmp_path, 'e2e', f'read_status(300); {code}').returncode == status
+    assert (tmp_path / 'runs-0').read_text() == ('x' if status else 'xx')
+
+
+def test_timers_of_an_earlier_test_do_not_count(tmp_path):
+    code = 'read_status([50, 300][number]); pause(100); assert number == 0'
+    assert '1 passed, 1 failed' in run_sample(tmp_path, 'e2e', code, count=2).stdout
 
 
 @pytest.mark.parametrize(

@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from harness import SESSION_VARIABLE, TOP, stalls
+from harness import TOP
 
 TIMED = '''
 import os, time, pytest
@@ -92,22 +92,3 @@ def test_failures_crashes_and_skips_are_reported(tmp_path):
     assert result.returncode == 1
     assert '\n2 skipped: a reason\n' in result.stdout
     assert result.stdout.endswith('\n2 passed, 2 failed, 2 skipped\n'), result.stdout
-
-
-@pytest.mark.parametrize(
-    'log, output, expected',
-    [
-        ('', 'Failure: wrong owner', 0),
-        ('500 !400000\n', 'Failure: wrong owner', 0),  # the pause ended before the test began
-        ('40000 !30000\n80000 !30000\n', 'Failure: outage too long', 60),
-        ('40000 !30000\n40001 !30000\n', 'Failure: outage too long', 0),  # on two processors
-        ('2000000 !400000\n', 'Failure: wrong owner', 0),  # the test had already failed
-        ('70000 !60000\n', 'Failure: waited 60 s for: an owner', 0),
-        ('500000 !400000\n', 'Failure: waited 60 s for: an owner', 400),
-        ('', 'holdfastd got no CPU time for 400 ms\nagents had no processor for 400 ms\n', 0),
-    ],
-)
-def test_only_a_measured_pause_excuses_a_failure(tmp_path, monkeypatch, log, output, expected):
-    monkeypatch.setenv(SESSION_VARIABLE, str(tmp_path))
-    (tmp_path / 'stalls').write_text(log)
-    assert stalls.explaining_pause_ms(output, since_us=1000, until_us=1000000) == expected

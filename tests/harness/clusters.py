@@ -17,6 +17,7 @@ from harness import environment, safety, session_path, stalls
 DIRECTORIES = ('tests/e2e/', 'tests/rest/')
 WATCHED_DIRECTORIES = (*DIRECTORIES, 'tests/demo/', 'tests/import/', 'tests/soak/', 'tests/volume/')
 FAILED_AT_US = pytest.StashKey[int]()
+TIMERS_MS = pytest.StashKey[list]()  # A longer pause excuses the failure.
 FAILED = pytest.StashKey[bool]()
 monitors = contextlib.ExitStack()
 
@@ -111,6 +112,9 @@ def pytest_runtest_makereport(item, call):
     item.stash[FAILED] = report.failed
     if report.failed and not item.stash.get(FAILED_AT_US, 0):
         item.stash[FAILED_AT_US] = lib.Watch.now()
+        item.stash[TIMERS_MS] = list(lib.seen_detection_times_ms)
+        if call.excinfo and call.excinfo.errisinstance(lib.LimitExceeded):
+            item.stash[TIMERS_MS].append(call.excinfo.value.limit_ms)
 
 
 def pytest_runtest_protocol(item, nextitem):
@@ -121,12 +125,13 @@ def pytest_runtest_protocol(item, nextitem):
     item.ihook.pytest_runtest_logstart(nodeid=item.nodeid, location=item.location)
     for tries_left in reversed(range(stalls.TRIES)):
         item._report_sections.clear()  # the output of the previous attempt
+        lib.seen_detection_times_ms.clear()
         since_us, item.stash[FAILED_AT_US] = lib.Watch.now(), 0
         reports = runtestprotocol(item, log=False, nextitem=nextitem)
         failures = '\n'.join(report.longreprtext for report in reports if report.failed)
         output = f'{failures}\n{reports[-1].capstderr}'
         until_us = item.stash[FAILED_AT_US]
-        pause = failures and stalls.explaining_pause_ms(failures, since_us, until_us)
+        pause = failures and stalls.explaining_pause_ms(item.stash[TIMERS_MS], since_us, until_us)
         if not pause or not tries_left or safety.shows_violation(failures, output):
             break
         error = next((line[1:].strip() for line in failures.splitlines() if line[:2] == 'E '), '')
