@@ -84,8 +84,8 @@ const char *simulate_load_state(const struct config *config, const json_t *state
 		ret->config.self = n;
 	}
 	if (!ret->up)
-		return "the saved state has no node that is up, or was written by version 0.9.0. "
-		       "Save it again with: holdfast simulate --save FILE";
+		return "the saved state has no node that is up. Save it again with: holdfast "
+		       "simulate --save FILE";
 	if (!(ret->headers[ret->config.self].installed.members & ret->up))
 		return "the queried node has no quorum, so it cannot start groups. Query a "
 		       "cluster member with --host NODE";

@@ -310,7 +310,6 @@ TEST(invalid_state_is_rejected, setup, teardown)
 		const char *text, *errmsg;
 	} table[] = {
 		{"[]", "no node"},
-		{"{\"status\":{}}", "0.9.0"},
 		{"{\"placement\":{\"nodes\":[\"n9\"]}}", "no node"},
 		{"{\"nodes\":[{\"name\":\"n1\",\"report\":\"0\"}]}", "damaged"},
 		{"{\"nodes\":[{\"name\":\"n1\",\"report\":\"0001\"}]}", "damaged"},
