@@ -99,8 +99,28 @@ static void complete_start(struct core *c, uint16_t group, uint8_t node)
 		observed->halted |= !c->cfg.resources[i].failovers;
 }
 
+/* Whether the other members could confirm that no absent node runs the group (G3, Q4, Q7, A25). */
+static bool could_confirm_down(const struct predictor *f, unsigned int lost, uint16_t group)
+{
+	const struct core *c = f->real;
+	uint8_t stuck = placement_find_blocking_absentee(c, group, 0);
+	node_mask targets = f->unfenced | (stuck == NODE_NONE ? 0 : node_bit(stuck));
+	bool leaks =
+		f->loss == LOSS_CRASH && record_get_leak_node(&c->desired.groups[group]) == lost;
+	unsigned int n;
+
+	if ((f->loss == LOSS_CRASH && votes_takeover_needs_fencing(c)) ||
+	    ((leaks || placement_stop_failed_on(c, group, lost)) &&
+	     !c->cfg.groups[group].needs_watchdog))
+		targets |= lost == NODE_NONE ? 0 : node_bit(lost);
+	node_mask_for_each (n, targets)
+		if (fence_find_working_executor(&f->copy, n) == NODE_NONE)
+			return false;
+	return f->loss == LOSS_CLEAN_STOP || !arbiter_find_shared_mac(c);
+}
+
 /* Runs the scheduler once, and completes its starts and stops. Returns true if anything changed. */
-static bool run_pass(struct predictor *f)
+static bool run_pass(struct predictor *f, unsigned int lost)
 {
 	struct core *c = &f->copy;
 	uint8_t before[GROUPS_MAX] = {0};
@@ -119,7 +139,8 @@ static bool run_pass(struct predictor *f)
 
 		if (owner != before[i] && before[i] != NODE_NONE)
 			c->peers[before[i]].groups[g].state = GROUP_OFFLINE;
-		if (owner != before[i] && owner != NODE_NONE)
+		/* A group that may still run elsewhere does not start, nor do its dependents. */
+		if (owner != before[i] && owner != NODE_NONE && could_confirm_down(f, lost, g))
 			complete_start(c, g, owner);
 	}
 	return changed;
@@ -149,26 +170,6 @@ static enum outage_cause predict_quorum(const struct predictor *f, unsigned int 
 	return votes_keep_quorum_after_leave(c, staying) ? OUTAGE_NONE : OUTAGE_NO_TIEBREAKER;
 }
 
-/* Whether the other members could confirm that no absent node runs the group (G3, Q4, Q7, A25). */
-static bool could_confirm_down(const struct predictor *f, unsigned int lost, uint16_t group)
-{
-	const struct core *c = f->real;
-	uint8_t stuck = placement_find_blocking_absentee(c, group, 0);
-	node_mask targets = f->unfenced | (stuck == NODE_NONE ? 0 : node_bit(stuck));
-	bool leaks =
-		f->loss == LOSS_CRASH && record_get_leak_node(&c->desired.groups[group]) == lost;
-	unsigned int n;
-
-	if ((f->loss == LOSS_CRASH && votes_takeover_needs_fencing(c)) ||
-	    ((leaks || placement_stop_failed_on(c, group, lost)) &&
-	     !c->cfg.groups[group].needs_watchdog))
-		targets |= lost == NODE_NONE ? 0 : node_bit(lost);
-	node_mask_for_each (n, targets)
-		if (fence_find_working_executor(&f->copy, n) == NODE_NONE)
-			return false;
-	return f->loss == LOSS_CLEAN_STOP || !arbiter_find_shared_mac(c);
-}
-
 /* Evaluates a group that the scheduler has moved, or should have moved. */
 static enum outage_cause predict_takeover(const struct predictor *f, unsigned int lost,
 					  uint16_t group, struct group_prediction *p)
@@ -181,6 +182,12 @@ static enum outage_cause predict_takeover(const struct predictor *f, unsigned in
 		return could_confirm_down(f, lost, group) ? OUTAGE_NONE : OUTAGE_UNCONFIRMED;
 	}
 	p->blocked = (uint8_t)placement_blocking_reason(c, group, &p->waits_for);
+	if (p->waits_for != UINT16_MAX && !could_confirm_down(f, lost, group)) {
+		/* The group's own obstacle is the better explanation. */
+		p->blocked = GROUP_BLOCK_NONE;
+		p->waits_for = UINT16_MAX;
+		return OUTAGE_UNCONFIRMED;
+	}
 	if (!p->blocked && placement_has_failed_probe(c, group))
 		return OUTAGE_FAILED_PROBE;
 	if ((!p->blocked || p->blocked == GROUP_BLOCK_HALTED) &&
@@ -226,7 +233,7 @@ static void predict_node_loss(struct predictor *f, unsigned int lost, struct pre
 	remove_node(f, lost);
 	for (unsigned int pass = 0; pass < PASSES_MAX; pass++) {
 		f->copy.placement.deadline = HA_TIME_NEVER;
-		if (run_pass(f))
+		if (run_pass(f, lost))
 			continue;
 		if (f->copy.placement.deadline.us == UINT64_MAX)
 			break;

@@ -153,8 +153,12 @@ static struct view load_peers(struct core *c, const struct cluster_snapshot *s, 
 		c->fencing.jobs[n].unverified = fails ? UINT8_MAX : 0;
 		if (c->peers[c->self].fences[n].check != FENCE_CHECK_NONE)
 			c->peers[c->self].fences[n].check = check ?: FENCE_CHECK_NORMAL;
+		/*
+		 * No node boots in a simulation. With the present time, the confirmation would be
+		 * older than the first heartbeats of the members, and would not count (Q4).
+		 */
 		if (node_mask_has(cluster->released & ~s->up, old))
-			down_record_node_off(c, n, 1, c->now);
+			down_record_node_off(c, n, 1, HA_TIME_NEVER);
 		if (!node_mask_has(cluster->installed.members & s->up, old))
 			continue;
 		c->peers[n].member_incarnation = s->headers[old].incarnation;

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <sys/resource.h>
 
-#define PREDICTION_SIZE 256
+#define PREDICTION_SIZE 512
 /* CPU time limit in seconds, which applies if the option "briefly" is given. */
 #define CPU_LIMIT_S 5
 
@@ -185,27 +185,11 @@ static const char *get_node_name(const struct simulation *p, uint8_t node)
 	return name ? name : "nowhere";
 }
 
-/* Removes the group's events from the moment at which the simulation assigned it to a node. */
-static void drop_takeover_events(struct simulate_result *a, uint16_t group)
-{
-	bool placed = false;
-	size_t kept = 0;
-
-	for (size_t i = 0; i < a->n; i++) {
-		const struct event *e = &a->lines[i].event;
-
-		placed |= e->group == group && e->id == EVENT_GROUP_PLACED;
-		if (!placed || e->group != group)
-			a->lines[kept++] = a->lines[i];
-	}
-	a->n = kept;
-}
-
 /*
- * If the scenario is the loss of one node, adopts the outages that the predictor has found. It has
- * seen the whole state of the core, and does not count on a retry to succeed (G96).
+ * If the scenario is the loss of one node, looks up how the predictor describes the outages. These
+ * texts name the cause, which the simulation does not know. They never change its result (G96).
  */
-static void adopt_predicted_outages(struct simulation *p, const json_t *state)
+static void find_predicted_outages(struct simulation *p, const json_t *state)
 {
 	const struct simulate_scenario *q = &p->scenario;
 	bool other_faults = q->n_fails || q->n_commands || p->config != p->live;
@@ -220,13 +204,8 @@ static void adopt_predicted_outages(struct simulation *p, const json_t *state)
 	field_each (outage, node, q->down ? "crash_outages" : "stop_outages") {
 		int g = config_find_group(p->config, field_get_string(outage, "name"));
 
-		if (g < 0 || p->result.unreachable[g])
-			continue;
-		p->outages[g] = field_get_string(outage, "text");
-		if (p->result.after[g] != NODE_NONE)
-			drop_takeover_events(&p->result, (uint16_t)g);
-		p->result.after[g] = NODE_NONE;
-		p->result.outage_us[g] = UINT64_MAX;
+		if (g >= 0 && !p->result.unreachable[g])
+			p->outages[g] = field_get_string(outage, "text");
 	}
 }
 
@@ -287,8 +266,15 @@ static const char *describe_group_outcome(const struct simulation *p, uint16_t g
 	uint8_t before = p->result.before[group], after = p->result.after[group];
 	size_t n;
 
-	if (p->outages[group])
+	if (p->outages[group] && after == NODE_NONE)
 		return p->outages[group];
+	if (p->outages[group]) {
+		/* Only the simulation counts on a retry (G20), so show both answers. */
+		(void)snprintf(text, PREDICTION_SIZE,
+			       "%s; the simulation nevertheless ends with the group on %s",
+			       p->outages[group], get_node_name(p, after));
+		return text;
+	}
 	*text = '\0';
 	if (before == after && (before == NODE_NONE || p->result.outage_us[group] == 0 ||
 				p->result.unreachable[group]))
@@ -318,7 +304,7 @@ static void print_result_text(const struct simulation *p, const char *budget)
 {
 	struct event_names names = config_event_names(p->config);
 	const struct simulate_result *a = &p->result;
-	char message[512];
+	char message[512], prediction[PREDICTION_SIZE];
 
 	for (size_t i = 0; i < a->n; i++) {
 		const struct simulate_line *l = &a->lines[i];
@@ -342,7 +328,7 @@ static void print_result_text(const struct simulation *p, const char *budget)
 	}
 	for (uint16_t g = 0; g < p->config->n_groups; g++)
 		if (p->outages[g])
-			(void)printf("  %s\n", p->outages[g]);
+			(void)printf("  %s\n", describe_group_outcome(p, g, prediction));
 	if (!a->settled)
 		(void)printf(
 			"\nThe cluster is still changing after %.0f s. Use --for to simulate a "
@@ -423,7 +409,7 @@ int simulate_main(int argc, char **argv)
 		parse_scenario_option(&p, argv[i]);
 	if (simulate_run_scenario(p.config, p.seed, &p.scenario, &p.result) < 0)
 		errx(EX_DATAERR, "the saved state does not match the configuration");
-	adopt_predicted_outages(&p, state);
+	find_predicted_outages(&p, state);
 	budget = check_alloc(config_format_failover_times(p.config));
 	(json ? print_result_json : print_result_text)(&p, budget);
 	return fflush(stdout) == 0 ? EX_OK : EX_IOERR;

@@ -67,6 +67,7 @@ struct simulator {
 	bool faults_active;   /* Time 0 has passed, so the scenario's faults are in effect. */
 	node_mask arbiter_lost, disk_lost;
 	uint64_t last_event_us;
+	uint64_t retry_at_us; /* When the first retry of a group that has failed is due. */
 	uint64_t takeover_us; /* The longest time for which a takeover may log no event. */
 	uint64_t wait_us;     /* How much longer to wait for the groups that are down now. */
 	TAILQ_HEAD(entries, scheduled_event) entries; /* Sorted by time, then by insertion order. */
@@ -267,6 +268,10 @@ static void add_event_to_result(struct simulator *sim, const struct event *event
 	sim->last_event_us = sim->now.us;
 	if (!sim->faults_active)
 		return;
+	/* The first retry shows whether the group recovers without an administrator (G20). */
+	if (event->id == EVENT_GROUP_RETRY_WAIT && event->arg[1] == 0 &&
+	    a->before[event->group] != NODE_NONE)
+		sim->retry_at_us = sim->now.us + event->arg[0];
 	if (a->n == sim->lines_capacity) {
 		sim->lines_capacity = sim->lines_capacity ? 2 * sim->lines_capacity : 128;
 		a->lines =
@@ -650,7 +655,8 @@ static void run_until_stable(struct simulator *sim)
 	uint64_t quiet = get_required_quiet_time_us(sim);
 
 	for (;;) {
-		ha_time until = ha_time_add((ha_time){sim->last_event_us}, quiet + sim->wait_us);
+		ha_time quiet_since = {MAX(sim->last_event_us, sim->retry_at_us)};
+		ha_time until = ha_time_add(quiet_since, quiet + sim->wait_us);
 
 		sim->result->settled = until.us <= end.us;
 		if (!process_next_event(sim, ha_time_min(until, end)))

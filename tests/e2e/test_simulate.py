@@ -11,7 +11,7 @@ import random
 import pytest
 
 import test_arbiter
-from lib import VIP, Cluster, check, report
+from lib import BIN, VIP, Cluster, check, report, sh
 from test_status_reasons import wait_status_reason
 
 pytestmark = pytest.mark.netns
@@ -168,3 +168,20 @@ def test_failing_monitor_prevents_a_failover():
         check_one_answer(c, 'g3', None)
         c.cli('n1', 'monitor', 'unfail', 'power', '--wait')
         check_one_answer(c, 'g3', 'n2')
+
+
+def test_predictor_only_explains_the_result():
+    """The predictor's text names the cause of an outage, but does not change the result (G96)."""
+    with make_three_node_cluster() as c:
+        config = c.config_text('n1').replace('name = "g3";', 'name = "g3"; failover = "manual";')
+    outages = [{'name': g, 'text': f'group {g} will stop: a cause'} for g in ('g0', 'g3')]
+    state = {
+        'config': config,
+        'placement': {'nodes': c.names, 'groups': {'g0': 'n1', 'g3': 'n1'}},
+        'nodes': [{'name': 'n1', 'crash_outages': outages}],
+    }
+    done = sh(f'{BIN}/holdfast-tool', 'simulate', 'json', 'down=n1', input=json.dumps(state))
+    groups = {group['name']: group for group in json.loads(done.stdout)['groups']}
+    assert (groups['g3']['after'], groups['g3']['text']) == (None, outages[1]['text'])
+    assert groups['g0']['after'] == 'n2'
+    assert groups['g0']['text'].startswith(outages[0]['text']) and 'n2' in groups['g0']['text']

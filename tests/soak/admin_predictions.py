@@ -81,10 +81,15 @@ class Predictions:
         return reply
 
     def simulate(self, asked, fault, node):
-        groups = self.query(asked, f'simulate --{fault} {node}', 'groups')['groups']
+        """Returns the outcome before any retry, because the status does not count on one (G96)."""
+        command = f'simulate --{fault} {node}'
+        result = self.query(asked, command, 'groups')
+        retries = [d['at_us'] for d in result['decisions'] if d['name'] == 'group-retry']
+        if retries:
+            result = self.query(asked, f'{command} --for {retries[0] // 1000 - 1}ms', 'groups')
         return {
             group['name']: None if group.get('unreachable') else group['after']
-            for group in groups
+            for group in result['groups']
             if group['before']
         }
 

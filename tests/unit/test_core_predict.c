@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Compares core_predict() with real power cuts and clean stops, in clusters with random
- * constraints, tie-breakers and earlier faults.
+ * Compares core_predict() and the engine of `holdfast simulate` with real power cuts and clean
+ * stops, in clusters with random constraints, tie-breakers and earlier faults.
  */
 #include "include/predict.h"
-#include "tests/unit/core_fixture.h"
+#include "tests/unit/core_simulation.h"
 
 #define GROUP_COUNT 5
 #define SETTLE_US   (1500 * USEC_PER_MSEC)
@@ -36,6 +36,8 @@ static void add_random_group(struct world *w, uint16_t index)
 	}
 	w->config.resources[index] = w->config.resources[0];
 	w->config.resources[index].group = index;
+	/* Group 0 may fail to start, which is remembered only for services (G16b). */
+	w->config.resources[index].address = index != 0;
 	(void)snprintf(w->config.resources[index].name, NAME_SIZE, "r%u", index);
 }
 
@@ -119,20 +121,44 @@ static void report_unmanaged(struct world *w, uint8_t node, uint16_t resource, u
 				  .unmanaged = {resource, state, NULL}});
 }
 
+static void request(struct world *w, uint8_t node, enum request_kind kind, uint16_t group)
+{
+	step(w, node,
+	     &(struct core_event){
+		     .type = CORE_EVENT_REQUEST,
+		     .request = {.kind = (uint8_t)kind, .target = node, .group = group}});
+}
+
 static void inject_earlier_fault(struct world *w)
 {
 	uint8_t node = (uint8_t)random_below(w->n);
 	uint16_t group = (uint16_t)random_below(GROUP_COUNT);
-	unsigned int fault = random_below(5);
+	unsigned int fault = random_below(8);
+	int owner = owner_of(w, group);
 
 	if (fault == 0) {
 		lose_node(w, node, random_below(2));
-	} else if (fault == 1) {
+	} else if (fault == 1 || (fault == 7 && w->config.disk_timeout_us)) {
 		w->disk_cut[node] = true;
 	} else if (fault == 2) {
 		report_unmanaged(w, node, group, UNMANAGED_PROBING);
 		report_unmanaged(w, node, group, UNMANAGED_PROBE_FAILED);
-	} else if (owner_of(w, group) != node) {
+	} else if (fault == 3 && owner >= 0) {
+		step(w, (uint8_t)owner,
+		     &(struct core_event){.type = CORE_EVENT_LEAK,
+					  .leak = {group, LEAK_PROVEN, "a container"}});
+	} else if (fault == 4) {
+		request(w, node, REQUEST_NODE_STANDBY, 0);
+	} else if (fault == 5 && group && owner != node && w->n > 2) {
+		/*
+		 * The node keeps its failure mark, although the cause is gone. The survivor of a
+		 * pair may lose its lease and thus the mark, on which no prediction counts (G6).
+		 */
+		w->broken[node] ^= (uint8_t)(1U << group);
+		request(w, node, REQUEST_GROUP_MOVE, group);
+		(void)run_until(w, 100 * USEC_PER_MSEC, NULL);
+		w->broken[node] ^= (uint8_t)(1U << group);
+	} else if (owner != node) {
 		step(w, node,
 		     &(struct core_event){.type = CORE_EVENT_PREREQ,
 					  .prereq = {.group = group, .prereq = PREREQ_MISSING}});
@@ -179,7 +205,15 @@ static void check_simulated_core(const struct world *w, uint8_t asked, uint8_t n
 
 static unsigned int seen_blocks[GROUP_BLOCK_COUNT_], seen_outages[OUTAGE_CAUSE_COUNT_];
 
-/* Returns the number of groups for which the prediction was wrong. */
+/* Groups that compete for nodes may move in another order, so only `lost`'s have one heir (G95). */
+static bool is_same_outcome(bool ran_on_lost, uint8_t expected, uint8_t actual)
+{
+	if (ran_on_lost)
+		return expected == actual;
+	return (expected == NODE_NONE) == (actual == NODE_NONE);
+}
+
+/* Returns the number of groups for which the prediction or the simulation was wrong. */
 static unsigned int predict_and_lose_node(struct world *w, unsigned int seed)
 {
 	static struct prediction all[NODES_MAX];
@@ -188,10 +222,12 @@ static unsigned int predict_and_lose_node(struct world *w, unsigned int seed)
 	uint8_t lost = choose_running_node(w), asked = choose_running_node(w);
 	enum node_loss loss = random_below(2);
 	int before[GROUP_COUNT];
+	struct simulated_owners simulated;
 	unsigned int wrong = 0;
 
 	check_simulated_core(w, asked, choose_running_node(w));
 	core_predict(w->core[asked], loss, scratch, all);
+	simulated = simulate_node_loss(w, asked, loss, lost, SETTLE_US);
 	for (uint16_t g = 0; g < GROUP_COUNT; g++)
 		before[g] = owner_of(w, g);
 	lose_node(w, lost, loss);
@@ -203,12 +239,13 @@ static unsigned int predict_and_lose_node(struct world *w, unsigned int seed)
 			continue;
 		seen_blocks[p->blocked]++;
 		seen_outages[p->outage]++;
-		if (before[g] == lost ? after == p->node : (after == NODE_NONE) == !!p->outage)
+		if (is_same_outcome(before[g] == lost, p->node, after) &&
+		    is_same_outcome(before[g] == lost, simulated.node[g], after))
 			continue;
-		print_error(
-			"seed %u: n%u of %u %s; g%u went from n%d to n%u, not to n%u (%u, %u)\n",
-			seed, lost, w->n, loss == LOSS_CRASH ? "fails" : "stops", g, before[g],
-			after, p->node, p->outage, p->blocked);
+		print_error("seed %u: n%u of %u %s; g%u went from n%d to n%u; simulated n%u, "
+			    "predicted n%u (%u, %u)\n",
+			    seed, lost, w->n, loss == LOSS_CRASH ? "fails" : "stops", g, before[g],
+			    after, simulated.node[g], p->node, p->outage, p->blocked);
 		wrong++;
 	}
 	return wrong;
