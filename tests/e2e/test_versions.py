@@ -1,141 +1,125 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests a cluster that mixes this version of Holdfast with the last version that used different
-heartbeat and state file formats.
+"""Tests a cluster that mixes this version of Holdfast with the previous release.
 
-The previous version is built once from its commit, in build/former. Alternatively, the environment
-variable FORMER names a directory with its programs.
+That release is built once from its commit, in build/former. Alternatively, the environment variable
+FORMER names a directory with its programs.
 """
+import json
 import os
 import re
 import subprocess
+from pathlib import Path
 
 import pytest
 
 import lib
+import next_version
 from lib import check, check_single_owner, report
-from test_bpf_datapath import make_bpf_cluster, check_no_request_lost, wait_datapath_ready
-from test_state_loss import stop_daemon
+from test_bpf_datapath import (
+    check_no_request_lost,
+    make_bpf_cluster,
+    wait_datapath_active,
+    wait_datapath_ready,
+)
 from test_status_reasons import wait_status_reason
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-COMMIT = '496a503da9ead5a42c6986bb7fbcc37a77afbb9c'  # heartbeat format 4, state format 5
-NEWEST_CLANG = 14  # the newest clang that can build that commit
 
-
-def build_previous_version():
-    """Returns the directory with the programs of the previous version."""
-    top = f'{lib.BUILD}/former/{COMMIT[:10]}'
-    programs = f'{top}/build/bin'
+def build_previous_release():
+    """Returns the directory with the programs of the previous release."""
     if os.environ.get('FORMER'):
         return os.environ['FORMER']
+    script = Path(lib.TOP, 'tests/compat/build-previous-release').read_text(encoding='utf-8')
+    commit = re.search(r'(?m)^commit=(\w+)', script)[1]
+    top = f'{lib.BUILD}/former/{commit}'
     if subprocess.run(
-        ['git', '-C', lib.TOP, 'cat-file', '-e', COMMIT], stderr=subprocess.DEVNULL, check=False
+        ['git', '-C', lib.TOP, 'cat-file', '-e', commit], stderr=subprocess.DEVNULL, check=False
     ).returncode:
-        pytest.skip('there is no git history to build the previous version from')
-    clang = int(re.search('version ([0-9]+)', lib.sh('clang', '--version').stdout)[1])
-    if clang > NEWEST_CLANG:
-        pytest.skip(f'the previous version cannot be built with clang {clang}')
+        pytest.skip('there is no git history to build the previous release from')
     if not os.path.exists(f'{top}/done'):
         os.makedirs(top, exist_ok=True)
-        lib.sh('sh', '-c', f'git -C {lib.TOP} archive {COMMIT} | tar -x -C {top}')
+        lib.sh('sh', '-c', f'git -C {lib.TOP} archive {commit} | tar -x -C {top}')
         environment = {
             k: v
             for k, v in os.environ.items()
             if k not in ('BUILD', 'MAKEFLAGS', 'MFLAGS', 'MAKELEVEL')
         }
-        lib.sh(
-            'nice',
-            'make',
-            '-s',
-            'OPT=-O0',
-            'build/bin/holdfastd',
-            'build/bin/holdfast-channel',
-            cwd=top,
-            env=environment,
-        )
-        with open(f'{top}/done', 'w', encoding='ascii'):
-            pass
-    return programs
+        targets = [f'build/bin/{name}' for name in next_version.PROGRAMS]
+        lib.sh('nice', 'make', '-s', 'OPT=-O0', *targets, cwd=top, env=environment)
+        Path(top, 'done').touch()
+    return f'{top}/build/bin'
 
 
-def translate_status(part):
-    """Renames the keys that the previous version had different names for, as far as the test reads
-    them."""
-    names = {'kernel': 'ebpf', 'servers': 'nodes', 'kernel_answers': 'responder_replies'}
-    if isinstance(part, dict):
-        return {names.get(key, key): translate_status(value) for key, value in part.items()}
-    return [translate_status(item) for item in part] if isinstance(part, list) else part
+def run_own_command(c, node, *args):
+    """Runs the `holdfast` command of the version that `node` runs."""
+    return lib.sh(f'{c.programs[node]}/holdfast', '--socket', c.socket(node), *args).stdout
 
 
-def move_group(c, command_node, to):
-    """Moves the group with a command that the version on `command_node` understands."""
-    if c.programs.get(command_node, lib.BIN) == lib.BIN:
-        c.cli(command_node, 'group', 'move', 'web', to, '--wait')
-        return
-    with lib.Varlink(c.socket(command_node)) as agent:
-        reply = agent.call('GroupMove', group='web', server=to, wait=True)
-    check(reply['parameters'].get('done'), reply)
+def list_event_origins(c, node):
+    reply = json.loads(run_own_command(c, node, 'events', '--all', '--lines', '1000', '--json'))
+    return {event['origin'] for event in reply['events']}
 
 
-def restart_with_programs(c, node, programs):
-    """Restarts the node gracefully with the programs of another version, which must accept the
-    existing state directory."""
-    stop_daemon(c, node)
+def hot_restart(c, node, programs):
+    """Does what the package and systemd do."""
+    hand_over = [f'{programs}/holdfastd', '--hand-over', '--config', f'{c.dir}/{node}/conf']
+    command = c.spawn(node, hand_over, 'hand-over.log')
+    c.wait('the running daemon to exit', lambda: c.agents[node].poll() is not None)
+    check(c.agents[node].returncode == lib.EXIT_HOT_RESTART, 'the running daemon has failed')
     c.programs[node] = programs
     c.start(node)
+    check(command.wait() == 0, f'the hot restart of {node} has failed')
     c.wait_stable()
-    check(not c.events(node, 'state-lost'), f'{node} did not know the state of the other version')
+    wait_datapath_active(c)
 
 
 @pytest.mark.timeout(2700)  # the build at low priority is slow on a busy machine
 def test_two_versions(use_cluster):
-    """Every second node runs the previous version. Tests commands, failovers in both directions, an
-    upgrade and a downgrade.
+    """Every second node runs the previous release. Tests commands, event replication, and
+    failovers and hot restarts in both directions.
     """
-    previous = build_previous_version()
-    c = use_cluster(make_bpf_cluster(nodes=5).up(start=False))
-    read_status = c.status
-    c.status = lambda node: translate_status(read_status(node))
-    c.programs = {n: previous for n in ('n1', 'n3', 'n5')}
+    previous = build_previous_release()
+    c = use_cluster(make_bpf_cluster(nodes=5, detection='1s').up(start=False))
+    c.programs = {n: previous if n in ('n1', 'n3', 'n5') else lib.BIN for n in c.names}
     for n in c.names:
         c.start(n)
     _, w = wait_datapath_ready(c)
     start = w.now()
-    refused = c.cli('n2', 'node', 'standby', 'n4', check=False)
-    # The command is refused while a node runs an older version (O9).
-    check(refused.returncode == 1 and 'older version' in refused.stderr, refused)
+    # Each version finds the feature bits in the heartbeats of the other (O9).
+    run_own_command(c, 'n1', 'node', 'standby', 'n4')
+    run_own_command(c, 'n2', 'node', 'unstandby', 'n4')
     # A command succeeds only when every node has saved it.
     for command_node, to in (('n1', 'n2'), ('n2', 'n3'), ('n3', 'n1')):
-        move_group(c, command_node, to)
+        run_own_command(c, command_node, 'group', 'move', 'web', to, '--wait')
         c.wait(f'{to} to have the group', lambda to=to: c.address_owners() == [to])
+    for n in 'n1', 'n2':
+        c.wait(f'all events on {n}', lambda n=n: list_event_origins(c, n) == set(c.names))
     outages = []
-    for expected in ('n2', 'n3'):  # the first surviving node in the group's list
-        dead = [n for n in c.names if n < expected]
-        c.power_off(dead[-1])
+    for dead, successor in ('n1', 'n2'), ('n2', 'n3'):
+        c.power_off(dead)
         since = w.now()
         c.wait(
-            f'{expected} to answer',
-            lambda e=expected: w.answering_nodes(w.now() - 200000, w.now()) == [e],
+            f'{successor} to answer',
+            lambda n=successor: w.answering_nodes(w.now() - 200000, w.now()) == [n],
         )
         outages.append(w.outage_ms(since, w.now()))
-    for n in dead:
+    # Each of the two nodes starts from the state directory of the other version.
+    c.programs |= {'n1': lib.BIN, 'n2': previous}
+    for n in 'n1', 'n2':
         c.boot(n)
     c.wait_stable()
-    # A hot restart from an incompatible state format is rejected with an explanation.
+    for n in 'n1', 'n2':
+        check(not c.events(n, 'state-lost'), f'{n} cannot read the state of the other version')
+    wait_datapath_active(c)
     since = w.now()
-    upgrade = c.run_in(
-        'n3', f'{lib.BIN}/holdfastd', '--hand-over', '--config', f'{c.dir}/n3/conf', check=False
-    )
-    check(upgrade.returncode == 75 and 'systemctl restart holdfast' in upgrade.stderr, f'{upgrade}')
+    hot_restart(c, 'n3', lib.BIN)
+    # The way back is open as long as the core state has no field that the previous release lacks.
+    hot_restart(c, 'n3', previous)
+    check(c.address_owners() == ['n3'], 'a hot restart has moved the group')
     check_no_request_lost(c, w, since)
-    restart_with_programs(c, 'n3', lib.BIN)
-    restart_with_programs(c, 'n2', previous)
     check_single_owner(w, start, w.now())
-    report(
-        f'outages {outages[0]:.0f} ms by the new one, {outages[1]:.0f} ms by the old one; one '
-        'upgraded, and one back'
-    )
+    report(f'outages: {outages[0]:.0f} ms to this version, {outages[1]:.0f} ms to the previous one')
 
 
 def test_unknown_version(use_cluster):

@@ -5,12 +5,11 @@ It runs an isolated nginx, PostgreSQL, and a service on a replicated volume, all
 Between the two nodes of each round, both versions take over from each other.
 
 The clients, the service and the status queries run at a low rate, so that they do not saturate the
-emulated machines. The previous release runs with slow_login.c.
+emulated machines.
 """
 import glob
 import socket
 import subprocess
-import tempfile
 import time
 
 import pytest
@@ -43,10 +42,9 @@ echo 'host postgres postgres 10.77.0.0/24 trust' >>pg_hba.conf
 printf "ledger.node = '%s'\\nshared_buffers = 16MB\\njit = off\\n" $(hostname) >>postgresql.conf
 echo 'server {{ listen 80; return 200 $hostname; }}' >/etc/nginx/sites-available/default
 install /bin/true /etc/holdfast/notify
-umount /share; sed -i '/mount -t 9p/d' /usr/local/sbin/lab-net  # 0.9.0 refuses to isolate otherwise
 systemctl disable --now nginx; systemctl enable holdfast; systemctl enable --now holdfast-notify'''
 SERVERS = 'pgrep -ox nginx; pgrep -ox postgres; pgrep -x ledger; cat /proc/sys/*/random/boot_id'
-SLOW_LOGIN = '/usr/lib/slow_login.so'
+CHECKSUM = 'cksum /usr/sbin/holdfastd'  # Until the next release, both have the same version.
 NOTIFIER = 'systemctl show -P MainPID holdfast-notify'
 
 
@@ -105,16 +103,7 @@ def find_package(version):
     return glob.glob(f'{directory.strip()}/holdfast_*~deb{lab.THIS_RELEASE}_*.deb')[0]
 
 
-def copy_slow_login():
-    with tempfile.NamedTemporaryFile() as library:
-        options = ('-D_GNU_SOURCE', '-shared', '-fPIC', '-o', library.name)
-        subprocess.run(['gcc', *options, f'{TOP}/tests/lab/slow_login.c'], check=True)
-        map_nodes(lambda i: lab.put(i, library.name, SLOW_LOGIN))
-
-
 def install(i, version):
-    preload = SLOW_LOGIN if version == 'previous' else ''
-    guest(i, f'echo {preload} >/etc/ld.so.preload; chmod 644 /etc/ld.so.preload {SLOW_LOGIN}')
     return guest(i, f'dpkg -i /root/{version}.deb 2>&1')
 
 
@@ -124,7 +113,6 @@ def wait_healthy():
 
 def set_up():
     install_ledger()
-    copy_slow_login()
     for version in 'previous', 'current':
         map_nodes(lambda i, v=version: lab.put(i, find_package(v), f'/root/{v}.deb'))
     map_nodes(lambda i: install(i, 'previous'))
@@ -176,13 +164,13 @@ def move_and_fail(clients, i):
 def change_version(clients, i, version):
     """No server may restart or move, except for the standby database in a rollback."""
     (owner,) = set(vm_failover.owners().values())
-    before, old, since = on_both(SERVERS), guest(i, 'holdfast --version'), time.monotonic()
+    before, old, since = on_both(SERVERS), guest(i, CHECKSUM), time.monotonic()
     notifier = guest(i, NOTIFIER)
     output = install(i, version)
     if version == 'previous':
         guest(i, 'systemctl restart holdfast')
     assert guest(i, NOTIFIER) not in (notifier, '0\n')
-    assert guest(i, 'holdfast --version') != old
+    assert guest(i, CHECKSUM) != old
     compare = 'cmp /proc/$(systemctl show -P MainPID holdfast)/exe /usr/sbin/holdfastd 2>&1'
     assert not guest(i, compare, check=False), f'the old daemon still runs: {output}'
     wait_healthy()

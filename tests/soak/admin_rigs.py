@@ -197,10 +197,9 @@ class Rig(RebootingMachines):
         check, target = f'"{OCF_AGENT}", "monitor", "app"', 'app'
         if 'app' not in self.resources:
             check, target = '"/usr/bin/true"', 'ip'
-        grace = '' if self.source_tree else f'planned_grace = "{GRACE_PERIOD}s";'
         separator = ',\n  '
         return f'''cluster = {{ name = "soak"; {self.cluster_keys}
-  {self.timing} failure_expiry = "1s"; {grace}
+  {self.timing} failure_expiry = "1s"; planned_grace = "{GRACE_PERIOD}s";
   flap_limit = 8; flap_window = "8s"; quarantine = "1s"; quarantine_max = "1s"; }};
 nodes = ( {separator.join(map(self.node_entry, self.names))} );
 groups = ( {separator.join(map(self.group_entry, groups))} );

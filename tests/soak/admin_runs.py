@@ -67,9 +67,8 @@ def run_steps(rig, steps, logs=None, show=lambda text: None):
     try:
         rig.create()
         session.settle()
-        if not rig.source_tree:  # An older build lacks the fields that these oracles read.
-            session.alerts = Alerts(session)
-            session.predictions, session.redundancy = Predictions(session), Redundancy(session)
+        session.alerts = Alerts(session)
+        session.predictions, session.redundancy = Predictions(session), Redundancy(session)
         for step in steps(session):
             result.steps.append(step)
             session.note(f'---- step {len(result.steps)}: {step}')

@@ -24,7 +24,7 @@ CRASH = re.compile(r'holdfast.*(code=dumped|status=\d+/(SEGV|ABRT|BUS|ILL|FPE))'
 
 
 class Unchecked:
-    """Takes the place of an oracle that a run does not use."""
+    """Takes the place of an oracle until the cluster has settled, and in a dry run."""
 
     def __getattr__(self, name):
         return lambda *arguments: []
