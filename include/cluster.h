@@ -611,10 +611,7 @@ struct request {
 	 */
 	uint64_t value;
 };
-/*
- * A value of request.value that asks to take or release the reboot lock. Older daemons interpret
- * this value as an outdated revision and reply REPLY_BUSY.
- */
+/* A value of request.value that asks to take or release the reboot lock. */
 #define VALUE_REBOOT_LOCK UINT64_MAX
 /* The same value makes the stop of a group or resource the first half of a restart (G49). */
 #define VALUE_RESTART VALUE_REBOOT_LOCK
@@ -746,7 +743,7 @@ static inline node_mask heartbeat_offload_probers(const struct heartbeat_header 
  * format.
  */
 enum arbiter_reach {
-	/* no arbiter, no result yet, or a Holdfast version that does not report this */
+	/* no arbiter, or no result yet */
 	ARBITER_REACH_UNKNOWN,
 	ARBITER_REACH_GOOD,
 	/* the arbiter answers, but many pings are lost or it was recently unreachable */
@@ -765,18 +762,21 @@ struct connectivity {
 	 * set.
 	 */
 	uint16_t delay_ms;
-	bool checks_paths; /* the node's Holdfast version reports lost paths to disks (E22) */
-	/* The node's version supports node standby and per-object maintenance mode (O7, O8). */
-	bool knows_standby;
-	bool knows_restart; /* The node's version can read group_desired.restarting (G49). */
+	/*
+	 * checks_paths and knows_* are feature bits (O9), which every release sets. Version 0.10.0
+	 * reads all four, so they must be sent even if this version does not read them.
+	 */
+	bool checks_paths;  /* reports lost paths to disks (E22) */
+	bool knows_standby; /* supports node standby and per-object maintenance mode (O7, O8) */
+	bool knows_restart; /* can read group_desired.restarting (G49) */
 	bool slow_disk;	    /* The quorum disk is too slow for a reliable takeover (B7a). */
 	bool vouches;	    /* The node has missed no change of owner of a parkable group (L31). */
-	bool knows_leaks;   /* The node's version can read leaks in group records (K23). */
+	bool knows_leaks;   /* can read leaks in group records (K23) */
 };
 
 /*
  * Packs a connectivity report into 32 bits. The result is sent in `age_us` of the sender's own peer
- * entry. Older versions set that field to 0 and never read it (docs/design/wire.md).
+ * entry (docs/design/wire.md).
  */
 static inline uint32_t connectivity_pack(struct connectivity report)
 {
@@ -963,7 +963,6 @@ struct durable_state {
 	/*
 	 * For each peer, whether the incarnation in `last_seen` had never joined a view. The local
 	 * node's own entry has a different meaning: it is set if the daemon stopped cleanly (A12).
-	 * Older versions preserve that entry without interpreting it.
 	 */
 	bool last_seen_never_joined[NODES_MAX];
 	bool lost_state;

@@ -1062,8 +1062,8 @@ bool core_resource_must_stop(const struct core *core, uint16_t resource);
 bool core_group_is_parked(const struct core *core, uint16_t group);
 /*
  * Returns the other nodes on which the resource is not confirmed to be stopped (E8). A member is
- * included if it does not report the resource as offline, or if it runs an older Holdfast version.
- * An absent node of the resource's group is included if it is not known to be off.
+ * included if it does not report the resource as offline. An absent node of the resource's group
+ * is included if it is not known to be off.
  */
 node_mask core_nodes_not_confirmed_stopped(const struct core *core, uint16_t resource);
 

@@ -255,25 +255,6 @@ static void handle_local_stop_event(struct core *c, const struct core_event *eve
 		record->incarnation ? record->incarnation : local_hb(c)->incarnation;
 }
 
-/* A coordinator with version 0.9.0 would take over despite the leak, so the resource fails. */
-static void on_leak_check(struct core *c, const struct core_event *event)
-{
-	const struct core_event lost = {.type = CORE_EVENT_RESOURCE_LOST,
-					.resource_lost = {event->leak.resource, event->leak.text}};
-
-	if (leak_on_check_result(c, event))
-		return;
-	const struct resource *r = &c->groups.resources[event->leak.resource];
-	const struct core_event failed = {
-		.type = CORE_EVENT_RESOURCE_DONE,
-		.resource_done = {r->operation, RESOURCE_RESULT_FAILED, event->leak.text}};
-
-	if (r->state == RESOURCE_STARTING)
-		group_on_resource_done(c, &failed);
-	else
-		group_on_resource_lost(c, &lost);
-}
-
 /* Handles an event about this node's resources or monitors. Returns false for any other event. */
 static bool dispatch_resource_event(struct core *c, const struct core_event *event)
 {
@@ -285,7 +266,7 @@ static bool dispatch_resource_event(struct core *c, const struct core_event *eve
 		group_on_resource_lost(c, event);
 		break;
 	case CORE_EVENT_LEAK:
-		on_leak_check(c, event);
+		leak_on_check_result(c, event);
 		break;
 	case CORE_EVENT_UPGRADE:
 		group_on_upgrade(c, event);

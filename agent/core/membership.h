@@ -20,8 +20,8 @@ bool clique_is_fully_connected(const struct clique_input *in, node_mask set);
  * L20, L21) ---- */
 struct connectivity connectivity_get_report(const struct core *c, unsigned int node);
 /*
- * Returns the features that all nodes support. An older Holdfast version would drop every heartbeat
- * that contains an unknown request or flag (O9).
+ * Returns which of the features that requests need are supported by all nodes. A node drops every
+ * heartbeat that contains a request or flag that its version does not know (O9).
  */
 struct connectivity connectivity_common_features(const struct core *c);
 /*

@@ -67,8 +67,7 @@ bool placement_awaits_unresponsive(const struct core *c, uint16_t group);
 bool placement_at_failover_limit(const struct core *c, uint16_t group);
 
 /* ---- agent/core/placement/leak.c: leaks of isolated resources (K23, Q7) ---- */
-/* Returns false if the leak cannot be stored, because a node has an older version. */
-bool leak_on_check_result(struct core *c, const struct core_event *event);
+void leak_on_check_result(struct core *c, const struct core_event *event);
 /* Returns the enum leak_kind that this node reports for the group. */
 uint8_t leak_get_local(const struct core *c, uint16_t group);
 /* The same, after dropping the findings about resources that have stopped. */

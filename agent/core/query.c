@@ -268,13 +268,7 @@ node_mask core_nodes_not_confirmed_stopped(const struct core *c, uint16_t resour
 			continue;
 		if (local_hb(c)->installed.epoch &&
 		    node_mask_has(local_hb(c)->installed.members, n)) {
-			/*
-			 * An older Holdfast version reports OFFLINE even after a failed stop, so
-			 * its report is not trusted. Such a version is recognized by the missing
-			 * `checks_paths` flag.
-			 */
-			stopped = c->peers[n].resources[resource].state == RESOURCE_OFFLINE &&
-				  connectivity_get_report(c, n).checks_paths;
+			stopped = c->peers[n].resources[resource].state == RESOURCE_OFFLINE;
 		} else {
 			if (local_hb(c)->installed.epoch)
 				confirmation = down_get_confirmation(c, n, &at);

@@ -26,10 +26,7 @@ static uint64_t hash_cluster_record(uint64_t h, const struct cluster_desired *re
 				  (uint64_t)record->changes_members << 32 |
 				  (uint64_t)record->site << 24 | (uint64_t)record->mode << 16 |
 				  record->ratio);
-	/*
-	 * Leave out a term of 0, so that a cluster without sites computes the same digest as older
-	 * Holdfast versions.
-	 */
+	/* Nodes of different versions compare the digest, so a term of 0 must stay left out. */
 	if (record->site_term)
 		h = hash64_u64(h, record->site_term);
 	return hash64_u64(hash64_u64(h, record->config_generation), record->config_hash);
@@ -94,8 +91,8 @@ uint64_t records_desired_digest(const struct core *c)
 }
 
 /*
- * Adds the state of a database replica to the hash `h`. An all-zero state adds nothing, so that
- * DRBD volumes have the same digest as in older Holdfast versions.
+ * Adds the state of a database replica to the hash `h`. An all-zero state, as that of a DRBD
+ * volume, must add nothing, because nodes of different versions compare the digest.
  */
 static uint64_t hash_database_replica(uint64_t h, const struct database_observed *d)
 {

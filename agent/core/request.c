@@ -917,7 +917,7 @@ static uint8_t handle_resource_stop(struct core *c, const struct request *r)
 	struct group_desired *record = &c->desired.groups[group];
 	bool stuck = record->owner != NODE_NONE &&
 		     core_get_resource_state(c, r->object, record->owner) == RESOURCE_STOP_FAILED;
-	bool restarts = r->value == VALUE_RESTART && connectivity_common_features(c).knows_restart;
+	bool restarts = r->value == VALUE_RESTART;
 
 	if (record->target_state == TARGET_OFFLINE ||
 	    (!set_stop_marks(c, r->object, restarts ? STOP_MARK_RESTART : STOP_MARK_ADMIN) &&

@@ -169,7 +169,8 @@ uint8_t cluster_commit_config(struct core *c, const struct request *r)
 
 /*
  * A file that is installed in a stopped cluster or offline leaves the previous hash in the record.
- * A node with version 0.9.0 would apply that text again as soon as a client prepares it (C6).
+ * A node that has lost its state directory no longer knows that it has applied that generation, and
+ * would apply the text again as soon as a client prepares it (C6).
  */
 void cluster_forget_replaced_config(struct core *c)
 {

@@ -17,7 +17,7 @@
 #define RESTARTS 0
 #endif
 #ifndef OLD
-#define OLD 0 /* mask of the nodes that run 0.9.0, or a configuration without parking */
+#define OLD 0 /* mask of the nodes whose configuration has no parking */
 #endif
 #ifndef WRITES
 #define WRITES 2 /* record versions in each view, not counting an assignment to another node */

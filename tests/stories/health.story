@@ -101,8 +101,6 @@ story reasons why a node is not a member
 story a node does not receive heartbeats from all others
 	five nodes; n4 is out as UNKNOWN; set n4.one_way=yes
 	it is DEGRADED with "node n4 is up, but receives no heartbeats from this node"
-	set g0.desired.leak=LEAK_PROVEN
-	it is DEGRADED with "If that node has version 0.9.0, upgrade it"
 	five nodes; n4 is out as ISOLATED; set n4.receives_from={n4}
 	it is DEGRADED with "firewall of n4 (UDP port 7410)"
 	set n4.receives_from={n0,n2,n3,n4} n2.receives_from={n0,n1,n2,n3}

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Lets the stories about leaks imitate a peer with version 0.9.0 (K23). */
+/* Lets the stories about leaks read and clear the feature bits of a peer (O9). */
 #ifndef HF_TEST_STORY_LEAK_H
 #define HF_TEST_STORY_LEAK_H
 
@@ -7,10 +7,17 @@
 #include "tests/unit/core_fixture.h"
 
 /* Lasts until the next heartbeat of `peer` reaches `node`. */
-static inline void regard_as_old(struct world *w, uint8_t node, uint8_t peer)
+static inline void clear_feature_bit(struct world *w, uint8_t node, uint8_t peer)
 {
 	w->core[node]->peers[peer].header.peer[peer].age_us &=
 		~connectivity_pack((struct connectivity){.knows_leaks = true});
+}
+
+static inline bool has_all_feature_bits(struct world *w, uint8_t node, uint8_t peer)
+{
+	const uint32_t bits = 1U << 3 | 1U << 4 | 1U << 5 | 1U << 7; /* docs/design/wire.md */
+
+	return (w->core[node]->peers[peer].header.peer[peer].age_us & bits) == bits;
 }
 
 #endif

@@ -73,13 +73,10 @@ story the report of an absent owner counts if its coordinator did not store it
 	power off n0; n1 finds a leak PROVEN; wait 2ms; n2.g0.desired.leak = LEAK_NONE
 	power off n1; during 3s g0 nowhere
 
-story while a node has version 0.9.0, no leak is sent, and the resource fails instead
-	a running group; power off n2; wait 1s; call regard_as_old n0 n2
-	n0 finds a leak PROVEN; wait 1s; event RESOURCE_LOST once; n1.g0.desired.leak = LEAK_NONE
-	n0 requests GROUP_CLEAR_LEAK of g0 -> OLD_VERSION
+story a request is refused while a peer lacks its feature bit, even if that peer is absent (O9)
+	a running group; power off n2; wait 1s
+	n0 requests GROUP_CLEAR_LEAK of g0 -> NOTHING_TO_DO
+	call clear_feature_bit n0 n2; n0 requests GROUP_CLEAR_LEAK of g0 -> OLD_VERSION
 
-story while a node has version 0.9.0, a leak fails the start that finds it
-	a running group; power off n2; wait 1s; call regard_as_old n0 n2
-	n0 requests GROUP_STOP of g0; wait 1s; set slow_start[n0]={r1}
-	n0 requests GROUP_START of g0
-	wait 100ms; n0 finds a leak PROVEN; wait 10ms; event RESOURCE_START_FAILED once
+story heartbeats carry every feature bit that version 0.10.0 reads (O9)
+	a running group; has_all_feature_bits(n1,n0)

@@ -29,7 +29,7 @@ struct sites {
 	struct record record, backup, second;
 	uint8_t strays;	    /* 1 + the site that uses the second etcd; 0: none */
 	bool apart;	    /* the sites cannot reach each other */
-	bool silent;	    /* the sites do not grant each other leases, as in older versions */
+	bool silent;	    /* the sites do not grant each other leases */
 	uint8_t through;    /* 1 + the only node that the other site reaches; 0: any */
 	bool cut[SITES][2]; /* by site and node: etcd is unreachable */
 	bool down;	    /* etcd is down */

@@ -4,7 +4,6 @@
  * (docs/storage-paths.md, E21 to E23). The group pauses: none of its resources is started or
  * restarted on this node. If another node has a path to the disk, the owner hands the group over by
  * reporting it as failed. The usual failover rules (G3) then keep the group from running twice.
- * This also works with a coordinator that runs an older Holdfast version.
  */
 #include "agent/core/state.h"
 
@@ -25,11 +24,6 @@
  * outage the nodes log in again at different times, since an iSCSI login times out after 15 s.
  */
 #define RECONNECT_US (30 * USEC_PER_SEC)
-/*
- * The wait before a handover to a node with an older Holdfast version. Such a node does not check
- * its storage paths, so the absence of an error report proves nothing.
- */
-#define UNCHECKED_US (60 * USEC_PER_SEC)
 
 void storage_loss_on_report(struct core *c, const struct core_event *event)
 {
@@ -72,8 +66,6 @@ static bool peer_has_storage_path(struct core *c, const struct storage_loss *los
 
 	if (ha_time_before(loss->since, returned))
 		at = ha_time_max(at, ha_time_add(returned, RECONNECT_US));
-	if (!connectivity_get_report(c, node).checks_paths)
-		at = ha_time_max(at, ha_time_add(loss->since, UNCHECKED_US));
 	/*
 	 * Require a report that the peer sent no earlier than `at`. The peer's heartbeat echoes one
 	 * of our timestamps, which gives the earliest possible send time.

@@ -23,15 +23,13 @@ struct connectivity connectivity_get_report(const struct core *c, unsigned int n
 
 struct connectivity connectivity_common_features(const struct core *c)
 {
-	struct connectivity all = {
-		.knows_standby = true, .knows_restart = true, .knows_leaks = true};
+	struct connectivity all = {.knows_standby = true, .knows_leaks = true};
 	unsigned int n;
 
 	node_mask_for_each (n, votes_all_nodes(c) & ~node_bit(c->self)) {
 		if (!c->peers[n].header.n_peers)
 			continue;
 		all.knows_standby &= connectivity_get_report(c, n).knows_standby;
-		all.knows_restart &= connectivity_get_report(c, n).knows_restart;
 		all.knows_leaks &= connectivity_get_report(c, n).knows_leaks;
 	}
 	return all;

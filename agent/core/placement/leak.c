@@ -7,7 +7,7 @@
 
 /* ---- the node that runs the resource ---- */
 
-bool leak_on_check_result(struct core *c, const struct core_event *event)
+void leak_on_check_result(struct core *c, const struct core_event *event)
 {
 	uint16_t index = event->leak.resource;
 	uint8_t kind = event->leak.kind;
@@ -15,9 +15,7 @@ bool leak_on_check_result(struct core *c, const struct core_event *event)
 	/* With an arbiter, no takeover relies on isolation (K18). */
 	if (index >= c->cfg.n_resources || kind >= LEAK_KIND_COUNT_ || c->cfg.arbiter ||
 	    kind == c->groups.resources[index].leak)
-		return true;
-	if (kind && !connectivity_common_features(c).knows_leaks)
-		return false;
+		return;
 	uint16_t group = c->cfg.resources[index].group;
 
 	c->groups.resources[index].leak = kind;
@@ -29,7 +27,6 @@ bool leak_on_check_result(struct core *c, const struct core_event *event)
 		e->resource = index;
 		core_set_event_text(e, event->leak.text);
 	}
-	return true;
 }
 
 uint8_t leak_get_local(const struct core *c, uint16_t group)

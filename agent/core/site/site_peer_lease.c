@@ -31,7 +31,7 @@ static ha_time local_promise_until(const struct core *c)
 /*
  * Returns for how long the heartbeat's sender has promised to keep its site passive. The heartbeat
  * field holds the remaining time, rounded down, plus one. A value of 0 means that the sender's
- * Holdfast version does not support peer-site leases.
+ * configuration has no etcd.
  */
 static uint64_t decode_promise_us(const struct heartbeat_header *h)
 {
@@ -137,18 +137,6 @@ bool site_peer_lease_is_binding(const struct core *c)
 	return false;
 }
 
-/*
- * Returns false if `node` is known to run a Holdfast version without peer-site leases. Such a node
- * might activate this site despite the promise to stay passive.
- */
-static bool node_supports_peer_lease(const struct core *c, unsigned int node)
-{
-	const struct peer *p = &c->peers[node];
-
-	return !p->verified || p->config_differs || p->header.cluster.site != SITE_PASSIVE ||
-	       p->header.site_lease_left;
-}
-
 uint64_t site_peer_lease_remaining_us(const struct core *c, ha_time now)
 {
 	uint64_t remaining = (site_peer_lease_encode(c, now) - 1ULL) * SITE_LEASE_UNIT_US;
@@ -160,8 +148,6 @@ uint64_t site_peer_lease_remaining_us(const struct core *c, ha_time now)
 	node_mask_for_each (n, votes_all_nodes(c) & ~node_bit(c->self)) {
 		uint64_t theirs = ha_time_since(member_promise_until(c, n), now);
 
-		if (!node_supports_peer_lease(c, n))
-			return 0;
 		if (!node_mask_has(local_hb(c)->installed.members, n))
 			continue;
 		if (!node_has_accepted_view(c, n) ||

@@ -515,16 +515,6 @@ static void describe_unreachable_node(const struct health_input *input, const st
 				      : "is unreachable");
 }
 
-/* Version 0.9.0 drops heartbeats that contain a leak, which looks like a firewall (K23). */
-static const char *get_old_version_hint(const struct health_input *input)
-{
-	for (uint16_t g = 0; g < input->n_groups; g++)
-		if (input->groups[g].desired.leak)
-			return ". If that node has version 0.9.0, upgrade it: it cannot join "
-			       "while a group is not isolated";
-	return "";
-}
-
 /* Explains why the node is not a member. Leaves `text` unchanged if another check does that. */
 static void describe_non_member(const struct health_input *input, uint8_t node,
 				char text[HEALTH_TEXT_SIZE])
@@ -538,8 +528,8 @@ static void describe_non_member(const struct health_input *input, uint8_t node,
 	if (n->one_way || (n->reachable && !node_mask_has(n->receives_from, input->self)))
 		health_format(text,
 			      "node %s is up, but receives no heartbeats from this node\n"
-			      "Check the network, and the firewall of %s (UDP port %u)%s",
-			      n->name, n->name, input->port, get_old_version_hint(input));
+			      "Check the network, and the firewall of %s (UDP port %u)",
+			      n->name, n->name, input->port);
 	else if (n->state == PEER_LEFT && n->reachable)
 		health_format(text, "node %s is stopped\nTo start it: holdfast node start %s",
 			      n->name, n->name);
