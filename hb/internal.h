@@ -20,12 +20,7 @@
  */
 #define WIRE_MAJOR_NO_SITES 4
 #define WIRE_MINOR	    3
-/*
- * The first minor version in which a heartbeat that spans several datagrams needs the per-peer
- * entries only in its first datagram.
- */
-#define WIRE_MINOR_CONTINUATION 2
-#define WIRE_HEADER_BYTES	25
+#define WIRE_HEADER_BYTES   25
 /*
  * The size of the fields that start each body: sender, incarnation, sequence number and part
  * number.

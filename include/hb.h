@@ -176,7 +176,6 @@ struct hb_tx_state {
 	/* The number of datagrams produced for this heartbeat, and in the current stage. */
 	uint16_t part, n;
 	uint8_t reply;
-	bool use_continuation;
 	node_mask to[3]; /* Recipients of each sending stage. */
 	uint64_t digest; /* Digest of the records in `last_sent`. */
 	/*
@@ -192,7 +191,6 @@ struct hb_tx_state {
 struct hb_tx_targets {
 	node_mask to, full;
 	bool periodic; /* A periodic heartbeat, as opposed to an extra one triggered by a change. */
-	bool use_continuation; /* All recipients understand continuation parts. */
 };
 void hb_tx_plan_heartbeat(struct hb_tx_state *t, const struct heartbeat *v,
 			  const struct hb_limits *limits, const struct hb_tx_targets *targets);

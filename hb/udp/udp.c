@@ -650,18 +650,6 @@ static void send_on_all_links(struct hb_udp *udp, size_t n, node_mask to)
 	}
 }
 
-/*
- * Returns whether all peers whose version is known can decode heartbeat datagrams that omit the
- * per-peer entries. Older versions of Holdfast cannot.
- */
-static bool peers_accept_continuation(const struct hb_udp *udp)
-{
-	for (uint8_t n = 0; n < udp->limits.n_nodes; n++)
-		if (udp->peer[n].minor && udp->peer[n].minor < WIRE_MINOR_CONTINUATION)
-			return false;
-	return true;
-}
-
 void hb_udp_flush_probes(struct hb_udp *udp)
 {
 	send_on_all_links(udp, 0, 0);
@@ -678,8 +666,7 @@ void hb_udp_send_heartbeat(struct hb_udp *udp, const struct heartbeat *v, node_m
 	udp->safety_hash = v->header.safety_hash;
 	udp_choose_signing_key(udp, now);
 	hb_tx_plan_heartbeat(&udp->tx, v, &udp->limits,
-			     &(struct hb_tx_targets){all & ~node_bit(udp->self), full, periodic,
-						     peers_accept_continuation(udp)});
+			     &(struct hb_tx_targets){all & ~node_bit(udp->self), full, periodic});
 	while ((cursor = hb_tx_next_part(&udp->tx, &to))) {
 		size_t n = hb_wire_encode_heartbeat(v, &udp->limits, &udp->keys, cursor, udp->out);
 

@@ -119,7 +119,6 @@ struct udp_peer {
 	struct datagram_id unverified_id;
 	ha_time unverified_arrived, unverified_from;
 
-	uint8_t minor; /* The peer's minor protocol version, or 0 if it is not known yet. */
 	/*
 	 * The peer is known to accept the newest cluster key, which is the first in our key file.
 	 */

@@ -150,11 +150,10 @@ static void queue_heartbeat_part(struct hb_udp *udp, struct udp_peer *peer,
 	memcpy(peer->last->data, a->data, a->n);
 }
 
-static void record_peer_key_and_version(struct hb_udp *udp, struct udp_peer *peer, ha_time now)
+static void record_peer_key_and_offload(struct hb_udp *udp, struct udp_peer *peer, ha_time now)
 {
 	const struct hb_decoded *d = &udp->decoded;
 
-	peer->minor = d->minor;
 	peer->knows_newest_key = d->newest_key == udp->keys.id[0] || d->key == 0;
 	peer->key_seen_at = now;
 	if (!d->continuation)
@@ -218,7 +217,7 @@ static void accept_heartbeat_part(struct hb_udp *udp, struct udp_peer *peer,
 	enum rx_order order = rx_classify_datagram(&peer->newest, id);
 
 	update_arrival_stats(udp, &peer->path[a->link], a);
-	record_peer_key_and_version(udp, peer, a->now);
+	record_peer_key_and_offload(udp, peer, a->now);
 	if (order != RX_NEWER && order != RX_NEW_PART) {
 		record_duplicate_heartbeat(udp, peer, a);
 		return;
@@ -332,7 +331,7 @@ static void receive_unverified_heartbeat(struct hb_udp *udp, struct udp_peer *pe
 		udp->dropped[HB_DROP_STALE]++;
 		return;
 	}
-	record_peer_key_and_version(udp, peer, a->now);
+	record_peer_key_and_offload(udp, peer, a->now);
 	if (peer->unverified && !is_datagram_newer(id, &peer->unverified_id))
 		return;
 	release_slot(udp, peer->unverified);

@@ -1058,7 +1058,6 @@ void hb_tx_plan_heartbeat(struct hb_tx_state *t, const struct heartbeat *v,
 	t->to[STAGE_CHANGED] = changed ? others : 0;
 	t->to[STAGE_ROTATION] = !changed || targets->periodic ? others : 0;
 	t->stage = STAGE_FULL;
-	t->use_continuation = targets->use_continuation;
 	t->part = t->n = 0;
 	if (!targets->periodic)
 		return;
@@ -1107,7 +1106,7 @@ struct hb_cursor *hb_tx_next_part(struct hb_tx_state *t, node_mask *ret_to)
 		t->from_start = !c->section;
 	c->reply = t->reply;
 	c->part = t->part++;
-	c->use_continuation = t->use_continuation;
+	c->use_continuation = true;
 	t->n++;
 	*ret_to = t->to[t->stage];
 	return c;

@@ -234,8 +234,10 @@ void sim_net_send_heartbeat(struct world *w, struct node *n, const struct core_a
 	hb_tx_plan_heartbeat(
 		&n->tx_state, v, &limits,
 		&(struct hb_tx_targets){all_nodes_mask(n->config.n_nodes) & ~node_bit(n->id),
-					action->send.full_sync, action->send.beat, false});
+					action->send.full_sync, action->send.beat});
 	while ((cursor = hb_tx_next_part(&n->tx_state, &to)) && ++fragments < HB_PARTS_MAX) {
+		/* The simulator has no UDP transport, which would complete a continuation. */
+		cursor->use_continuation = false;
 		struct sim_datagram *datagram = round_trip_fragment(w, v, cursor);
 
 		if (!datagram)

@@ -195,35 +195,7 @@ static bool sends_continuations(struct net *net, uint64_t sequence)
 	return continuation;
 }
 
-/*
- * Sets the version in the datagram and signs it, as an older release without continuation fragments
- * would.
- */
-static void sign_as_old_version(const struct net *net, struct datagram *d)
+TEST(large_heartbeat_is_sent_with_continuations, setup, net_teardown)
 {
-	uint8_t digest[DIGEST_BYTES];
-
-	d->data[5] = WIRE_MINOR_CONTINUATION - 1;
-	digest_hmac(net->keys.key[0], HB_KEY_BYTES, d->data, d->n - WIRE_MAC_BYTES, digest);
-	memcpy(d->data + d->n - WIRE_MAC_BYTES, digest, WIRE_MAC_BYTES);
-}
-
-TEST(no_continuations_for_old_peer, setup, net_teardown)
-{
-	static struct datagram parts[FRAGMENTS_MAX];
-	struct net *net = *state;
-	unsigned int groups;
-
-	assert_true(sends_continuations(net, 10));
-	(void)encode_fragments(net, 5, parts);
-	sign_as_old_version(net, &parts[0]);
-	net_send_raw(net, 1, 0, parts[0].data, parts[0].n);
-	net_wait(net->lan);
-	assert_int_equal(receive_fragments(net, &groups), 1);
-	assert_false(sends_continuations(net, 11));
-	(void)encode_fragments(net, 6, parts); /* The peer has been upgraded. */
-	net_send_raw(net, 1, 0, parts[0].data, parts[0].n);
-	net_wait(net->lan);
-	assert_int_equal(receive_fragments(net, &groups), 1);
-	assert_true(sends_continuations(net, 12));
+	assert_true(sends_continuations(*state, 10));
 }

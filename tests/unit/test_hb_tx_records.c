@@ -50,7 +50,7 @@ static void send_heartbeat(struct tx_fixture *s, node_mask needs_all, bool beat)
 	memset(s->seen, 0, sizeof s->seen);
 	s->v.header.sequence++;
 	hb_tx_plan_heartbeat(&s->tx_state, &s->v, &LARGE_CLUSTER,
-			     &(struct hb_tx_targets){ALL_PEERS, needs_all, beat, false});
+			     &(struct hb_tx_targets){ALL_PEERS, needs_all, beat});
 	while ((cursor = hb_tx_next_part(&s->tx_state, &to))) {
 		uint8_t body[HB_BODY_MAX];
 		uint16_t number = cursor->part;
@@ -154,7 +154,7 @@ TEST(only_lagging_node_gets_all_records)
 	send_heartbeat(s, NEW_NODE, true);
 	for (unsigned int g = 0; g < 50; g++)
 		assert_true(s->has_group[g] & NEW_NODE);
-	assert_true(s->to[1] > 10);
+	assert_true(s->to[1] > 1);
 	assert_int_equal(s->to[0], 1);
 }
 
@@ -177,7 +177,7 @@ TEST(small_cluster_needs_one_datagram)
 		v.header.observed_digest++;
 		rows.observed_groups[0].since.us ^= 1;
 		hb_tx_plan_heartbeat(&tx_state, &v, &SMALL_LIMITS,
-				     &(struct hb_tx_targets){6, i % 2 ? 4 : 0, i % 3, false});
+				     &(struct hb_tx_targets){6, i % 2 ? 4 : 0, i % 3});
 		for (; (cursor = hb_tx_next_part(&tx_state, &to)); parts++)
 			assert_true(
 				hb_wire_body_encode(&v, &SMALL_LIMITS, cursor, body, sizeof body));

@@ -8,7 +8,7 @@
 #include <errno.h>
 #include <string.h>
 
-#define FORMAT_PLAIN		1
+#define FORMAT_PLAIN		1 /* only received; version 0.10.0 sends both formats */
 #define FORMAT_PACKED		2 /* with run-length encoding of zeros */
 #define RECORDS_HEADER_BYTES	12
 #define NUMBER_MAX		(UINT64_MAX / 2)
@@ -39,9 +39,7 @@ struct sync_message {
 struct sync_peer {
 	bool reachable;
 	bool has_gossiped;
-	bool behind; /* the peer may still lack records */
-	/* the peer's last message used FORMAT_PACKED, which older versions cannot read */
-	bool packs;
+	bool behind;		  /* the peer may still lack records */
 	ha_time sent_at;	  /* when records were last sent */
 	unsigned int unconfirmed; /* messages sent since the peer last reported progress */
 	/* number of record messages from the peer that have not been acknowledged yet */
@@ -212,37 +210,31 @@ static size_t packed_record_size(const struct event_record *record)
 	return (size_t)(w.at - out);
 }
 
-static void send_sync_message(struct event_sync *re, uint8_t peer, struct sync_message *b,
-			      uint8_t format)
+static void send_sync_message(struct event_sync *re, uint8_t peer, struct sync_message *b)
 {
 	uint8_t plain[SYNC_MESSAGE_MAX], out[SYNC_MESSAGE_MAX];
 	struct codec p = codec_writer(plain, sizeof plain), w = codec_writer(out, sizeof out);
 
 	serialize_sync_message(&p, b);
-	codec_put_u8(&w, format);
-	if (format == FORMAT_PACKED)
-		compress_zero_runs(&w, plain, (size_t)(p.at - plain));
-	else
-		codec_put_bytes(&w, plain, (size_t)(p.at - plain));
+	codec_put_u8(&w, FORMAT_PACKED);
+	compress_zero_runs(&w, plain, (size_t)(p.at - plain));
 	re->config.send(re->config.userdata, peer, out, (size_t)(w.at - out));
 }
 
-static bool parse_sync_message(const void *data, size_t n, struct sync_message *ret,
-			       bool *ret_packed)
+static bool parse_sync_message(const void *data, size_t n, struct sync_message *ret)
 {
 	uint8_t plain[SYNC_MESSAGE_MAX] = {0};
 	struct codec r = codec_reader(data, n), w = codec_writer(plain, sizeof plain);
 	uint8_t format = codec_get_u8(&r);
 
-	*ret_packed = format == FORMAT_PACKED;
-	if (*ret_packed) {
+	if (format == FORMAT_PACKED) {
 		expand_zero_runs(&w, &r);
 		if (w.failed || r.failed)
 			return false;
 		r = codec_reader(plain, (size_t)(w.at - plain));
 	}
 	serialize_sync_message(&r, ret);
-	return !r.failed && (*ret_packed || format == FORMAT_PLAIN);
+	return !r.failed && (format == FORMAT_PACKED || format == FORMAT_PLAIN);
 }
 
 /* ---- receiving ---- */
@@ -309,14 +301,12 @@ static void receive_records(struct event_sync *re, uint8_t peer, const struct sy
 int event_sync_receive(struct event_sync *re, uint8_t peer, const void *data, size_t n, ha_time now)
 {
 	struct sync_message b = {0};
-	bool packed;
 
 	if (peer >= re->config.n_nodes || peer == re->config.self)
 		return -EBADMSG;
-	if (!parse_sync_message(data, n, &b, &packed) ||
+	if (!parse_sync_message(data, n, &b) ||
 	    (b.kind == SYNC_RECORDS && b.origin >= re->config.n_nodes))
 		return -EBADMSG;
-	re->peers[peer].packs = packed;
 	if (b.kind == SYNC_GOSSIP)
 		receive_gossip(re, peer, &b, now);
 	else
@@ -333,13 +323,7 @@ static void send_gossip(struct event_sync *re, uint8_t peer)
 	re->peers[peer].unacked_received = 0;
 	for (uint8_t origin = 0; origin < b.n; origin++)
 		b.has[origin] = re->config.storage.newest(re->config.userdata, origin);
-	if (!re->peers[peer].packs)
-		send_sync_message(re, peer, &b, FORMAT_PLAIN);
-	/*
-	 * Always send a compressed copy. Older versions ignore the copy, and newer versions learn
-	 * from it that this node supports compression.
-	 */
-	send_sync_message(re, peer, &b, FORMAT_PACKED);
+	send_sync_message(re, peer, &b);
 }
 
 /*
@@ -351,7 +335,6 @@ static bool send_missing_records(struct event_sync *re, uint8_t peer, uint8_t or
 	const struct event_sync_storage *storage = &re->config.storage;
 	uint64_t *sent = &re->peers[peer].sent[origin];
 	struct sync_message b = {.kind = SYNC_RECORDS, .origin = origin, .after = *sent};
-	bool packs = re->peers[peer].packs;
 	/* reserve twice the header size, because packing may enlarge the header */
 	size_t space = re->config.message_max - 2 * RECORDS_HEADER_BYTES;
 	const struct event_record *record;
@@ -362,7 +345,7 @@ static bool send_missing_records(struct event_sync *re, uint8_t peer, uint8_t or
 
 		b.record[b.n] = *record;
 		storage->prepare_copy(re->config.userdata, &b.record[b.n]);
-		bytes = packs ? packed_record_size(&b.record[b.n]) : EVENT_RECORD_BYTES;
+		bytes = packed_record_size(&b.record[b.n]);
 		if (bytes > space)
 			break;
 		space -= bytes;
@@ -372,7 +355,7 @@ static bool send_missing_records(struct event_sync *re, uint8_t peer, uint8_t or
 	if (b.n == 0)
 		return false;
 	re->peers[peer].sent_at = now;
-	send_sync_message(re, peer, &b, packs ? FORMAT_PACKED : FORMAT_PLAIN);
+	send_sync_message(re, peer, &b);
 	return true;
 }
 
