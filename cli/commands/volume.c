@@ -44,7 +44,7 @@ static bool is_in_list(const char *list, const char *name)
 	return false;
 }
 
-/* A name that does not exist must not stay in the configuration. Old nodes cannot be asked. */
+/* A name that does not exist must not stay in the configuration. */
 static void check_volume_group(struct cli *cli, const char *location, const char *nodes)
 {
 	_cleanup_free_ char *group = strndup(location, strcspn(location, "/"));

@@ -162,10 +162,7 @@ static void print_fence_devices(const struct render *render, const json_t *fenci
 	}
 }
 
-/*
- * Prints whether and how the node's fence devices have been verified. An older holdfastd does not
- * report this state.
- */
+/* Prints whether and how the node's fence devices have been verified. */
 static void print_verification_state(const struct render *render, const json_t *target)
 {
 	static const char *const meanings[][2] = {

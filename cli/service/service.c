@@ -111,22 +111,6 @@ static enum cli_exit print_json_result(const struct service *s, bool applied, co
 
 /* ---- service add ---- */
 
-/* Adds a boolean key that version 0.9.0 lacks to the plan, if all nodes accept it. */
-static void plan_new_key(struct service *s, const char *key)
-{
-	const json_t *plan = s->plan;
-
-	(void)json_object_set_new(s->options, key, json_true());
-	service_make_plan(s, "add-service");
-	if (service_can_use_new_keys(s))
-		return;
-	text_printf(s->cli->err,
-		    "The key %s is left out. Set it when all nodes are online and upgraded.\n",
-		    key);
-	(void)json_object_del(s->options, key);
-	s->plan = plan;
-}
-
 /*
  * Asks for consent if the cluster can protect the service only in a way that was not requested.
  * --yes does not answer this question, because it needs knowledge of the service.
@@ -266,12 +250,13 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 	service_make_plan(&s, "add-service"); /* now with the units' timeouts */
 	if (!cli_has_option(args, "timeout"))
 		s.timeout_us += 2 * (uint64_t)field_get_int(s.options, "start_limit_us");
-	validate_plan(&s);
 	if (field_get_bool(s.plan, "isolated") && !s.needs_host_mounts &&
 	    !field_get_bool(s.plan, "protected")) /* K24 */
-		plan_new_key(&s, "read_only_shares");
+		(void)json_object_set_new(s.options, "read_only_shares", json_true());
 	if (s.local_data)
-		plan_new_key(&s, "local_data");
+		(void)json_object_set_new(s.options, "local_data", json_true());
+	service_make_plan(&s, "add-service"); /* now with these keys */
+	validate_plan(&s);
 	offer_protection(&s);
 	print_plan(&s, out);
 	preparations = service_print_preparations(&s, out);

@@ -74,14 +74,11 @@ json_t *service_run_command(struct cli *cli, const char *const words[], FILE *er
 enum apply_output {
 	PRINT_ALWAYS,
 	PRINT_ON_FAILURE, /* It would warn that a removal reverts the last change. */
-	PRINT_NEVER,	  /* A refusal is expected from older nodes, and the caller explains it. */
 };
 /* Runs `config apply` with one `option`, or NULL. Returns as service_run_command() does. */
 json_t *service_apply_text(struct cli *cli, const char *text, const char *option,
 			   enum apply_output output);
 bool service_is_config_active(struct cli *cli, const char *expected);
-/* Returns whether the plan's keys are known to be accepted by every node. */
-bool service_can_use_new_keys(const struct service *s);
 
 /*
  * Calls UnitStep, and takes ownership of `input`, which may be NULL. Returns the step's output, or

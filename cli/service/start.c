@@ -498,7 +498,7 @@ static void print_checks(const struct service *s, FILE *out)
 
 /*
  * Adds the checks that have passed, and the keys for parking. This is a change of its own, because
- * it needs the running service, and because a node with an older version rejects the keys.
+ * it needs the running service.
  */
 static void complete_configuration(struct service *s)
 {
@@ -510,18 +510,17 @@ static void complete_configuration(struct service *s)
 	(void)json_object_set_new(s->options, "parkable", json_boolean(parkable));
 	service_make_plan(s, "complete-service");
 	if (!field_equals(s->plan, "text", s->old_text) &&
-	    (!service_can_use_new_keys(s) || !service_is_config_active(s->cli, s->old_text) ||
+	    (!service_is_config_active(s->cli, s->old_text) ||
 	     !service_apply_text(s->cli, field_get_string(s->plan, "text"), NULL,
 				 PRINT_ON_FAILURE))) {
 		s->plan = added;
 		(void)json_object_del(s->options, "checks");
 		(void)json_object_del(s->options, "container_checks");
 		print_checks(s, out);
-		text_printf(
-			s->cli->err,
-			"Automatic health checks and parking need all nodes online and upgraded.\n"
-			"Then add them to group %s with 'holdfast config edit'.\n",
-			field_get_string(added, "group"));
+		text_printf(s->cli->err,
+			    "Automatic health checks and parking could not be configured.\n"
+			    "Add them to group %s with 'holdfast config edit'.\n",
+			    field_get_string(added, "group"));
 		return;
 	}
 	print_checks(s, out);

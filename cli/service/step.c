@@ -93,7 +93,7 @@ json_t *service_apply_text(struct cli *cli, const char *text, const char *option
 		cli, (const char *[]){"config", "apply", path, "--yes", option, NULL},
 		err ?: cli->err);
 	messages = err ? cli_capture_finish(err) : NULL;
-	if (!result && messages && output == PRINT_ON_FAILURE)
+	if (!result && messages)
 		fputs(messages, cli->err);
 	return result;
 }
@@ -103,19 +103,6 @@ bool service_is_config_active(struct cli *cli, const char *expected)
 	_cleanup_free_ char *text = config_fetch_text(cli);
 
 	return strcmp(text, expected) == 0;
-}
-
-bool service_can_use_new_keys(const struct service *s)
-{
-	const json_t *status = call_get_status(s->cli), *node;
-
-	/* An absent node may have a version that rejects new keys. */
-	field_each (node, status, "nodes")
-		if (!field_equals(node, "status", "Online") &&
-		    !field_equals(node, "status", "Caution"))
-			return false;
-	return service_apply_text(s->cli, field_get_string(s->plan, "text"), "--dry-run",
-				  PRINT_NEVER);
 }
 
 static const int interrupting_signals[] = {SIGINT, SIGTERM, SIGHUP};

@@ -219,9 +219,9 @@ static int address_from_json(const json_t *json, struct machine_address *ret)
 {
 	const char *text, *interface;
 	struct sockaddr_storage address;
-	int prefix, shares = 0; /* `shares` is optional, because older versions do not send it. */
+	int prefix, shares;
 
-	if (json_unpack((json_t *)json, "{s:s, s:i, s:s, s?i}", "address", &text, "prefix", &prefix,
+	if (json_unpack((json_t *)json, "{s:s, s:i, s:s, s:i}", "address", &text, "prefix", &prefix,
 			"interface", &interface, "shares", &shares) < 0 ||
 	    strlen(text) >= sizeof ret->text || strlen(interface) >= sizeof ret->interface ||
 	    address_parse(text, &address) < 0 || prefix < 0 || prefix > 128)

@@ -462,13 +462,6 @@ static void begin_transaction(struct transaction *t)
 	connect_all_nodes(t);
 }
 
-/* Version 0.9.0 can check a text only by staging it, which a dry run must not do (C11). */
-static bool lacks_check_method(const struct txn_participant *node)
-{
-	return node->result == -EREMOTEIO &&
-	       strstr(varlink_client_error(node->client), ".MethodNotFound");
-}
-
 int config_txn_check(struct transaction *t)
 {
 	bool ok = true;
@@ -478,15 +471,7 @@ int config_txn_check(struct transaction *t)
 	for (struct txn_participant *node = t->nodes; node < t->nodes + t->n; node++) {
 		if (is_permission_denied(node))
 			return report_permission_denied(t, node);
-		if (node->self || !lacks_check_method(node))
-			ok = collect_prepare_result(t, node) && ok;
-		else
-			(void)json_array_append_new(
-				t->problems,
-				json_pack("{s:s, s:i, s:b, s:s}", "node", node->name, "line", 0,
-					  "warning", true, "text",
-					  "this node has not checked the file, because its "
-					  "version of Holdfast has no safe dry run"));
+		ok = collect_prepare_result(t, node) && ok;
 	}
 	t->error_id = "NotPrepared";
 	return ok ? 0 : -EINVAL;

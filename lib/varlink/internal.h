@@ -64,7 +64,7 @@ static inline size_t varlink_buffer_length(const struct varlink_buffer *b)
 enum varlink_access varlink_access_for_user(const struct varlink_groups *groups, uid_t uid,
 					    const gid_t *gids, size_t n);
 
-/* Optional members of a request, which older daemons ignore; see varlink_set_audit_context(). */
+/* Optional members of a request; see varlink_set_audit_context(). */
 #define VARLINK_USER_MEMBER    "io.holdfast.user"
 #define VARLINK_COMMAND_MEMBER "io.holdfast.command"
 

@@ -116,7 +116,7 @@ TEST(only_permanent_rejection_is_final)
 	}
 }
 
-TEST(dry_run_does_not_fall_back_to_staging_on_an_old_daemon)
+TEST(failed_dry_run_does_not_fall_back_to_staging)
 {
 	struct transaction t = START_TRANSACTION("ConfigState", OLD, "ConfigCheck",
 						 "{'error':'org.varlink.service.MethodNotFound'}");

@@ -45,7 +45,7 @@ json_t *standby_run_step(const char *unit, const char *step, const json_t *param
 
 /*
  * Runs a step on the owner, and takes ownership of `input`. Returns NULL if the owner does not
- * answer or has an older version, and {"failure": TEXT} if its step has failed.
+ * answer, and {"failure": TEXT} if its step has failed.
  */
 json_t *owner_run_step(const struct standby *s, const char *step, json_t *input);
 /*
