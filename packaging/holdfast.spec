@@ -98,8 +98,6 @@ fi
 
 %postun
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || :
-# After a downgrade to 0.9.0, our holdfast-notify would find no problems in the status.
-[ $1 -eq 0 ] || [ ! -d /run/systemd/system ] || systemctl try-restart holdfast-notify.service || :
 
 %posttrans
 # Not in %%post, because the same transaction may install the system's policy.
@@ -172,7 +170,6 @@ systemd-sysusers holdfast-rest.conf || :
 %{libexec}/holdfast-clients
 /usr/lib/sysusers.d/holdfast-rest.conf
 /usr/share/bash-completion/completions/holdfast-rest
-/usr/share/doc/holdfast-rest
 /usr/share/fish/vendor_completions.d/holdfast-rest.fish
 /usr/share/man/man5/holdfast-rest.conf.5*
 /usr/share/man/man8/holdfast-rest.8*

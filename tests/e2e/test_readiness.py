@@ -88,7 +88,7 @@ def hand_over(c, node):
 
 
 def test_upgrade_does_not_wait_for_new_dependencies(use_cluster):
-    """Version 0.9.0 did not start resource-agents-deps.target, and did not restart the notifier."""
+    """A dependency that the unit has gained starts before the hand-over. The notifier restarts."""
     c = use_cluster(Services()).up().create(unit('app.service'))
     c.write('n1', '/etc/holdfast/notify', '#!/bin/sh\n')
     c.run('n1', 'chmod 755 /etc/holdfast/notify; systemctl start holdfast-notify')

@@ -91,19 +91,11 @@ def test_prometheus_loads_all_rules(use_cluster):
     c.wait_for('n1', 'install /var/lib/holdfast-rest/certificate.pem /etc/prometheus/holdfast.pem')
     rules = Path(TOP, 'packaging/prometheus/holdfast.rules.yml').read_text(encoding='utf-8')
 
-    def check_rules():
-        c.run('n1', 'systemctl restart prometheus')
-        reply = json.loads(c.wait_for('n1', f'{CURL} http://127.0.0.1:9090/api/v1/rules'))
-        loaded = [rule['name'] for group in reply['data']['groups'] for rule in group['rules']]
-        assert loaded and sorted(loaded) == sorted(re.findall(r'- (?:alert|record): (\S+)', rules))
-
     c.run('n1', 'cp /usr/share/holdfast/prometheus/prometheus.yml /etc/prometheus')
-    check_rules()
-
-    # A configuration that was copied from version 0.9.0 names the former path.
-    c.run('n1', 'rm /etc/dpkg/dpkg.cfg.d/no-doc; dpkg --install holdfast-rest_*.deb')
-    c.run('n1', 'sed -i s,share/holdfast,share/doc/holdfast-rest, /etc/prometheus/prometheus.yml')
-    check_rules()
+    c.run('n1', 'systemctl restart prometheus')
+    reply = json.loads(c.wait_for('n1', f'{CURL} http://127.0.0.1:9090/api/v1/rules'))
+    loaded = [rule['name'] for group in reply['data']['groups'] for rule in group['rules']]
+    assert loaded and sorted(loaded) == sorted(re.findall(r'- (?:alert|record): (\S+)', rules))
 
 
 def test_packages_have_the_documented_paths(tmp_path):
