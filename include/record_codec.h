@@ -30,8 +30,8 @@ static inline void codec_request_id(struct codec *c, struct request_id *id)
 }
 
 /*
- * Returns true if the record uses the fields for sites or membership changes, which older formats
- * lack.
+ * Returns true if the record uses the fields for sites or membership changes, which the formats
+ * without sites lack.
  */
 static inline bool cluster_needs_site_format(const struct cluster_desired *record)
 {

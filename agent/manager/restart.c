@@ -235,7 +235,7 @@ static struct step_result start_resources_again(const struct restart *r, const j
 {
 	json_t *affected = r->restarted;
 	struct core_group_info group = read_group(r);
-	/* A cluster with an older version sets no marks. */
+	/* Without any mark and without a later command, no administrator has interfered. */
 	bool check_marks = group.desired.restarting || is_superseded(r, &result, &group);
 	const json_t *resource;
 

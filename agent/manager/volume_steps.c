@@ -178,7 +178,7 @@ uint64_t volume_steps_run_job(struct request_context *req, const struct volume_s
 
 /* ---- checks before a replica is created (U1a) ---- */
 
-/* Returns NULL if the node cannot tell, for example because it is absent or has version 0.9.0. */
+/* Returns NULL if the node cannot tell, for example because it is absent. */
 static json_t *ask_about_storage(const struct request_context *req,
 				 const struct volume_config *volume, uint8_t node, uint64_t bytes)
 {

@@ -1134,7 +1134,7 @@ enum mount_result mount_fail_queued_io(const struct mount_spec *spec,
 	if (op.record.device)
 		/*
 		 * Create the file that records changes to multipath queueing. The file may be
-		 * missing if an older version of Holdfast mounted the device.
+		 * missing, because the start ignores a failure to create it.
 		 */
 		(void)!queueing_create_journal(spec->record_path);
 	else

@@ -204,7 +204,7 @@ static enum scsi_pr_result check_recorded_disks(const struct reserved_set *set,
 	enum scsi_pr_result result;
 	struct record record;
 
-	/* no list of disks: an older version of Holdfast started the resource */
+	/* The list of disks is missing or unreadable, so check those that are in use now. */
 	if (!load_disk_record(set, &record)) {
 		result = scsi_pr_check_held(below, set->node, errmsg);
 		record.disks = *below;

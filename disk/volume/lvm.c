@@ -321,9 +321,9 @@ bool lvm_ensure_replica(struct volume_op *op)
 	if (!query_replica_lv(op, &lv) || (!lv.exists && !create_lv(op, op->v->resource, size)))
 		return false;
 	/*
-	 * A replica from before the stamps were introduced stays usable if there is no space for
-	 * one. The watcher reports that it cannot open the stamp. An unfinished stamp is never
-	 * tolerated, because the watcher would read whatever its extent held before.
+	 * A replica whose stamp was removed stays usable if there is no space for a new one. The
+	 * watcher reports that it cannot open the stamp. An unfinished stamp is never tolerated,
+	 * because the watcher would read whatever its extent held before.
 	 */
 	if (!ensure_stamp_lv(op) && (!lv.exists || lv.unfinished || may_have_unfinished_stamp(op)))
 		return false;

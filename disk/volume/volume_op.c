@@ -219,8 +219,8 @@ bool volume_replication_uuid_matches(const struct volume *v)
 
 	format_volume_file_path(v, ".pair", path);
 	/*
-	 * If the file is missing, an earlier version of Holdfast has created the resource; assume
-	 * that the UUID matches.
+	 * A file that is missing or unreadable is no evidence of another UUID, and no reason to
+	 * take the resource down.
 	 */
 	return file_load(path, sizeof v->pair, &text, &n, &mode) < 0 || strcmp(text, v->pair) == 0;
 }

@@ -285,8 +285,7 @@ static void record_cgroup_members(const struct helper *h, struct process *p)
 
 /*
  * Returns whether a process has left the job's cgroup and is still running. Normally
- * holdfast-reaper tracks such processes, but the reaper may have been killed, or an older Holdfast
- * version may have started the process without a reaper.
+ * holdfast-reaper tracks such processes, but the reaper may have been killed.
  */
 static bool has_process_escaped_from_cgroup(const struct process *p)
 {

@@ -63,7 +63,7 @@ static int on_dependencies_reply(sd_bus_message *m, void *userdata, sd_bus_error
 	char name[64];
 	int r;
 
-	/* Guards outlive an upgrade or downgrade, so the name differs from that of 0.9.0. */
+	/* Guards outlive an upgrade or downgrade, so a new kind of guard needs a new name. */
 	(void)snprintf(name, sizeof name, "holdfast-guard-2-%016" PRIx64 ".service",
 		       hash64(HASH64_INIT, unit, strlen(unit)));
 	r = sd_bus_message_new_method_call(bus, &call, MANAGER_NAME, MANAGER_PATH,

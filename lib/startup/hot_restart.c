@@ -72,10 +72,7 @@ struct state_header {
 	uint8_t handed_over; /* the daemon exited on purpose, to be replaced */
 	uint8_t stopped;     /* enum admin_stop_state */
 	uint64_t text_hash;  /* hash_config_and_executable() of the active text; 0: unknown */
-	/*
-	 * When this node of a two-node cluster last ran without its peer. Zero if it never did, or
-	 * if an older build wrote the header.
-	 */
+	/* When this node of a two-node cluster last ran without its peer. Zero if it never did. */
 	ha_time alone_at;
 	struct daemon_identity identity;
 };

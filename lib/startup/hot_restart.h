@@ -64,7 +64,7 @@ void hot_restart_record_config(struct hot_restart *restart, const char *text);
 /* Who the daemon is to its peers. It is part of the file's header, so its layout is fixed. */
 struct daemon_identity {
 	uint32_t key_ids[HB_KEYS_MAX];
-	char node[NAME_SIZE]; /* "" if an older build wrote the header */
+	char node[NAME_SIZE]; /* "" if no daemon has recorded its identity */
 	uint8_t named_by_option;
 };
 void hot_restart_record_identity(struct hot_restart *restart,

@@ -98,10 +98,6 @@ static void codec_volume_records(struct codec *c, struct durable_state *state)
 		codec_u32(c, &state->volumes[i].id);
 		codec_volume_record(c, &state->volumes[i].desired);
 	}
-	/*
-	 * The positions were added later. They come last, where older state files have zero
-	 * padding.
-	 */
 	for (unsigned int i = 0; i < volumes; i++)
 		codec_volume_positions(c, &state->volumes[i].desired);
 }

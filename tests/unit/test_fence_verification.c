@@ -175,7 +175,7 @@ TEST(shared_or_missing_identity)
 	nodes[0] = nodes[1] = fence_identity_parse(UUID0, "S-0", "");
 	assert_int_equal(match_device_identity(UUID0, "S-0"), FENCE_MATCH_UNKNOWN);
 	assert_int_equal(match_device_identity(OTHER, "S-7"), FENCE_MATCH_UNKNOWN);
-	nodes[0] = (struct fence_identity){0}; /* An older version reports no identity. */
+	nodes[0] = (struct fence_identity){0}; /* The node has reported no identity. */
 	assert_int_equal(match_device_identity(OTHER, ""), FENCE_MATCH_UNKNOWN);
 	assert_int_equal(match_device_identity(UUID0, ""), FENCE_MATCH_NO);
 }

@@ -234,7 +234,7 @@ TEST(state_layout)
 	assert_memory_equal(slot + sizeof layout_header + 4, layout_body, sizeof layout_body);
 	assert_int_equal(slot[STATE_SECTOR_BYTES + 5], 1); /* index of the second sector */
 
-	/* Without sites the state is written in version 5, which older programs can read. */
+	/* Without sites the state is written in version 5. */
 	s.cluster.site = SITE_PASSIVE;
 	s.cluster.site_term = 0;
 	memcpy(version5, layout_body, TERM_AT);

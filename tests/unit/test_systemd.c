@@ -509,7 +509,7 @@ UNIT_TEST(isolation_drop_in_is_loaded_once)
 	w->program = NULL;
 	run_isolated(w, false, RESOURCE_RESULT_OK, "");
 	assert_int_equal(w->reloads, 2);
-	/* The drop-in of an older version names the program, but restricts no address families. */
+	/* A drop-in with other contents is rewritten. */
 	scratch_write(UNIT ".d/50-holdfast.conf", "[Service]\n", 0644);
 	run_isolated(w, false, RESOURCE_RESULT_OK, "");
 	assert_int_equal(w->reloads, 3);

@@ -83,7 +83,7 @@ static void serialize_evidence(struct codec *c, struct fence_evidence *evidence)
 	}
 }
 
-/* The durations were added later, and are omitted while all are zero. */
+/* The durations are omitted while all are zero. */
 static void serialize_ledger_durations(struct codec *c, struct fence_ledger *ledger)
 {
 	size_t n = check_count_limit(c, ledger->n_levels, (size_t)FENCE_LEDGER_LEVELS);
@@ -167,7 +167,7 @@ static void serialize_finding(struct codec *c, struct fence_finding *finding)
 			       (finding->controls < NODES_MAX || finding->controls == NODE_NONE));
 }
 
-/* The durations were added later, and are omitted while all are zero. */
+/* The durations are omitted while all are zero. */
 static void serialize_report_durations(struct codec *c, struct fence_report *report)
 {
 	size_t n = check_count_limit(c, report->n_nodes, NODES_MAX);

@@ -13,7 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/* maximum resend interval; a peer with an older version never acknowledges */
+/* maximum resend interval; a peer that receives nothing never acknowledges */
 #define RESEND_MAX_US (5 * USEC_PER_SEC)
 
 _Static_assert(FENCE_REPORT_SIZE <= HB_EVENT_MSG_MAX, "a report fits into one datagram");

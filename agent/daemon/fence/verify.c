@@ -20,7 +20,7 @@
 #define DMI_DIRECTORY "/sys/class/dmi/id"
 /* overrides DMI_DIRECTORY in tests, whose nodes share one machine */
 #define DMI_VARIABLE "HOLDFAST_DMI_DIRECTORY"
-/* how long to wait for a peer's identity; older versions never send it */
+/* how long to wait for a peer's identity, whose report may be lost or late */
 #define IDENTITY_WAIT_US (2 * USEC_PER_SEC)
 #define SAVE_LIMIT_US	 (30 * USEC_PER_SEC)
 #define SAVE_RETRY_US	 (10 * USEC_PER_SEC)

@@ -159,7 +159,7 @@ static bool read_target_name(struct relay *relay, char name[PROXY_TARGET_SIZE])
 
 /*
  * Sends the user's login name, which only this node can look up, ahead of the user's own calls. The
- * call has no reply, so a daemon that does not know the method ignores it.
+ * call is one-way, because the user's client expects replies only to its own calls.
  */
 static void forward_with_login(struct relay *relay)
 {
