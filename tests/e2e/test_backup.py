@@ -257,10 +257,10 @@ def test_restore_rejects_hostile_archives(tmp_path):
                 tar.addfile(member, io.BytesIO(text.encode()))
         return data.getvalue()
 
-    def run(data, *prefix):
+    def run(data, *prefix, force=('--force',)):
         (tmp_path / 'backup').write_bytes(data)
         command = [f'{BIN}/holdfast', '--socket=/nonexistent', 'restore', f'{tmp_path}/backup']
-        options = ['--node=n1', '--force', f'--allow={allowed}', f'--config={allowed}/conf']
+        options = ['--node=n1', *force, f'--allow={allowed}', f'--config={allowed}/conf']
         return sh(*prefix, 'unshare', '--net', *command, *options, check=False)
 
     before = sorted(root.rglob('*'))
@@ -277,6 +277,8 @@ def test_restore_rejects_hostile_archives(tmp_path):
         (pack(allowed / 'conf'), 'conflicts'),
         (pack('/dev/null'), 'not a regular file'),
         (pack(mode=0o4755), 'unsafe permissions'),
+        (pack(mode=0o620), 'unsafe permissions'),
+        (pack(mode=0o602), 'unsafe permissions'),
         (pack(kind=tarfile.SYMTYPE), 'a link'),
         (pack(epoch=2**62), 'manifest is invalid'),
         (pack(format=2), 'format'),
@@ -292,6 +294,13 @@ def test_restore_rejects_hostile_archives(tmp_path):
     (allowed / 'key').chmod(0o644)
     assert run(pack()).returncode == 0
     assert [path.stat().st_mode & 0o777 for path in allowed.glob('key*')] == [0o600]
+
+    # A file that differs is replaced only with --force, and is kept under another name.
+    (allowed / 'key').write_text('newer')
+    shutil.rmtree(allowed / 'state')
+    expect_refusal(run(pack(), force=()), '--force')
+    assert run(pack()).returncode == 0
+    assert (allowed / 'key.before-restore-1').read_text() == 'newer'
 
     entry = dict(mode=0o600, member='key', user='root', group='root')
     deep = [entry | dict(path=f'{outside}/{i}' + '/d' * 450) for i in range(400)]

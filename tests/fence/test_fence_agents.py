@@ -870,6 +870,9 @@ def test_modbus_actions(pdu):
     expect(agent('modbus', action='status', **outlets(pdu)), 2, 'Status: OFF')
     pdu.say('set 1 1')  # the node counts as off only if both outlets are off
     expect(agent('modbus', action='status', **outlets(pdu)), 0, 'Status: ON')
+    pdu.say('set 0 1')
+    pdu.say('set 1 0')
+    expect(agent('modbus', action='status', **outlets(pdu)), 0, 'Status: ON')
     expect(agent('modbus', action='on', **outlets(pdu)), 0, 'Powered ON')
     reset_pdu(pdu)
     expect(agent('modbus', action='reboot', **outlets(pdu)), 0, 'Rebooted')

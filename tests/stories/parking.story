@@ -50,6 +50,7 @@ story nothing is parked while the members change
 	a parkable group; start
 	for n in all: $n gets CONFIG_READY hash=0x200 changes_members=yes
 	wait 100ms; n0 requests CONFIG with value=0x200 -> ACCEPTED
+	configure config_hash=0x200; n0 is reconfigured; wait 100ms; n0.cluster.desired.changes_members
 	the network fails for 100ms; n0 runs none of r0 r1; no event GROUP_PARKED
 
 story a service that exits while it is parked has not failed

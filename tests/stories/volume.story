@@ -151,6 +151,12 @@ story a stale replica does not overwrite a rolled-back one (U18c)
 	directive[n0].stamp_action = STAMP_HOLD; directive[n0].may_connect = {}
 	promote n1 -> ACCEPTED; wait 1s; g0 is online on n1; directive[n0].stamp_action = STAMP_HOLD
 
+story a stale replica does not overwrite one whose rollback has erased its standalone mark (U18c)
+	n0 has continued standalone; both replicas have the stamp 100; power off n0; wait 100ms
+	set DRBD.stamp[n0]=99 DRBD.ahead[n0]=no; boot n0
+	during 2s directive[n0].stamp_action != STAMP_REINITIALIZE
+	n0 is rolled back
+
 story a rolled-back replica with writes that its peer lacks is not overwritten (U18c)
 	started; both replicas have the stamp 100; power off n1; wait 3s
 	set DRBD.stamp[n1]=99 DRBD.ahead[n1]=yes; boot n1; wait 3s; g0 is online on n0
@@ -164,6 +170,12 @@ story an administrator accepts a rolled-back replica (U18d)
 	promote n1 -> ACCEPTED; directive[n1].stamp_action = STAMP_ACCEPT
 	set DRBD.stamp[n1]=101; wait 1s; g0 is online on n1
 	boot n0; wait 3s; n0 is rolled back; directive[n0].stamp_action = STAMP_HOLD
+
+story the acceptance of a rolled-back replica waits until the choice is durable (U18d)
+	started; both replicas have the stamp 100; power off all; wait 100ms
+	set DRBD.stamp[n1]=99; boot n1 n2; wait 3s; set disk_slow[n2]=yes
+	n2 submits VOLUME_PROMOTE of v0 on n1 with value=77; wait 100ms
+	n1.v0.desired.force; directive[n1].stamp_action = STAMP_HOLD
 
 # ---- stale data ----
 

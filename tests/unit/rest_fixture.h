@@ -278,6 +278,17 @@ static void start_api_server(void)
 
 static bool logins_wait;
 
+/* The headers of two users who lack permissions. Every other user may read and operate. */
+#define READER_LOGIN "Authorization: Basic cmVhZGVyOnBhc3N3b3Jk\r\n"
+#define GUEST_LOGIN  "Authorization: Basic Z3Vlc3Q6cGFzc3dvcmQ=\r\n"
+
+static uint32_t get_permissions(const char *user)
+{
+	if (strcmp(user, "guest") == 0)
+		return 0;
+	return strcmp(user, "reader") == 0 ? LOGIN_MAY_READ : LOGIN_MAY_READ | LOGIN_MAY_OPERATE;
+}
+
 /*
  * Answers the pending login requests. Every password is accepted, because a rejected login would
  * delay the test by a second.
@@ -287,8 +298,7 @@ static void answer_logins(void)
 	struct login_request q;
 
 	while (!logins_wait && recv(privsep_fd, &q, sizeof q, MSG_DONTWAIT) == sizeof q) {
-		const struct login_reply a = {q.id, LOGIN_PASSWORD_OK | LOGIN_MAY_READ |
-							    LOGIN_MAY_OPERATE};
+		const struct login_reply a = {q.id, LOGIN_PASSWORD_OK | get_permissions(q.user)};
 
 		assert(memchr(q.user, '\0', sizeof q.user) && *q.user);
 		assert(memchr(q.password, '\0', sizeof q.password));

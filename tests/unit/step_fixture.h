@@ -37,6 +37,13 @@ static inline int root_scratch_remove(void **)
 
 #define shell_in_scratch(...) shell("set -e; cd %s; %s", scratch, format_text(__VA_ARGS__))
 
+/* Skips the leak check of a sanitizer, which would blame a child for the memory of its parent. */
+static inline void exit_at_once(int status, void *)
+{
+	(void)fflush(NULL);
+	_exit(status);
+}
+
 /* Runs `step` in a child, because step_fail() exits. Returns its reply, or NULL after a crash. */
 static inline json_t *run_step_in_child(json_t *(*step)(const json_t *input), const json_t *input)
 {
@@ -47,7 +54,8 @@ static inline json_t *run_step_in_child(json_t *(*step)(const json_t *input), co
 	pid = must_fork();
 	if (pid == 0) {
 		(void)dup2(reply, STDOUT_FILENO);
-		_exit(step_reply(step(input)));
+		(void)on_exit(exit_at_once, NULL);
+		exit(step_reply(step(input)));
 	}
 	if (wait_exit_code(pid) != 0 || lseek(reply, 0, SEEK_SET) < 0)
 		return NULL;

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
 
 TEST(exit_statuses, proc_fixture_setup, proc_fixture_teardown)
 {
@@ -132,8 +133,15 @@ TEST(inherits_nothing, proc_fixture_setup, proc_fixture_teardown)
 	assert_true(sid == 0 || sid == atoi(read_first_line(f, "pid")));
 }
 
+/* Gives root a supplementary group, which a program could wrongly keep. */
+static int setup_with_group(void **state)
+{
+	(void)setgroups(1, (gid_t[]){0});
+	return proc_fixture_setup(state);
+}
+
 /* pytest: root */
-TEST(runs_as_given_user, proc_fixture_setup, proc_fixture_teardown)
+TEST(runs_as_given_user, setup_with_group, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 

@@ -75,3 +75,24 @@ int main(void)
 	start_api_server();
 	return tests_run(NULL, NULL);
 }
+
+TEST(reader_cannot_change_volumes)
+{
+	static const char *const cases[][3] = {
+		{"POST /json-rpc/12.3", "{\"method\":\"ListVolumes\"}", "UUID-1"},
+		{"POST /json-rpc/12.3", "{\"method\":\"DeleteVolume\",\"params\":{\"volumeID\":3}}",
+		 "xPermissionDenied"},
+		{"GET " BASE "ldevs", "", "HTTP/1.1 200 "},
+		{"POST " BASE "ldevs", "{\"poolId\":0,\"blockCapacity\":4096}", "HTTP/1.1 403 "},
+		{"DELETE " BASE "ldevs/3", "", "HTTP/1.1 403 "},
+	};
+	char request[1024];
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		(void)snprintf(
+			request, sizeof request,
+			"%s HTTP/1.1\r\nHost: x\r\nConnection: close\r\n" READER_LOGIN LENGTH,
+			cases[i][0], strlen(cases[i][1]), cases[i][1]);
+		expect_reply(request, cases[i][2]);
+	}
+}

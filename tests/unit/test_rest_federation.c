@@ -73,6 +73,11 @@ TEST(federation_requests)
 	} cases[] = {
 		{"GET", "clusters", "", {" 200 ", "\r\n\r\n" SITES}},
 		{"POST", "demote", "", {" 401 ", "{\"error\":\"authentication failed\"}"}},
+		{"POST", "promote", "", {" 401 ", "error"}},
+		{"POST", "toggle", "", {" 401 ", "error"}},
+		{"POST", "demote", READER_LOGIN, {" 403 ", "error"}},
+		{"POST", "promote", READER_LOGIN, {" 403 ", "error"}},
+		{"POST", "toggle", READER_LOGIN, {" 403 ", "error"}},
 		{"POST", "demote", LOGIN, {" 200 ", "\r\n\r\npassive"}},
 		{"POST", "promote", LOGIN, {" 500 ", "{\"error\":\"site \\\"b\\\" is away\"}"}},
 		{"POST", "promote?accept_data_loss=true", LOGIN, {" 200 ", "\r\n\r\nactive"}},

@@ -242,6 +242,35 @@ TEST(http_conformance)
 	}
 }
 
+TEST(requests_need_a_login_with_their_permission)
+{
+	static const struct {
+		const char *request, *login, *status;
+	} cases[] = {
+		{"GET /api/v1/cluster", "", " 401 "},
+		{"GET /api/v1/cluster", GUEST_LOGIN, " 403 "},
+		{"GET /api/v1/cluster", READER_LOGIN, " 200 "},
+		{"GET /api/v1/report", READER_LOGIN, " 403 "},
+		{"POST /api/v1/groups/web/stop", "", " 401 "},
+		{"POST /api/v1/groups/web/stop", GUEST_LOGIN, " 403 "},
+		{"POST /api/v1/groups/web/stop", READER_LOGIN, " 403 "},
+		{"POST /api/v1/groups/web/stop", LOGIN, " 200 "},
+	};
+	char request[256];
+
+	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+		const char *reply;
+
+		(void)snprintf(request, sizeof request,
+			       "%s HTTP/1.1\r\nHost: x\r\nConnection: close\r\n%s\r\n",
+			       cases[i].request, cases[i].login);
+		reply = http_exchange(request);
+		if (strstr(reply, cases[i].status) != reply + strlen("HTTP/1.1"))
+			fail_msg("%s%s", request, reply);
+		expect_no_leftovers();
+	}
+}
+
 /*
  * More events arrive at once than fit into the client's buffer. The remaining events must be
  * delivered as soon as there is space, even though no new input wakes the server.

@@ -3,6 +3,7 @@
  * Tests which node can write to a disk under SCSI persistent reservations, including when any
  * single command fails (docs/design/disk.md, E1 to E12).
  */
+#include "disk/scsi/backing.h"
 #include "include/scsi_pr.h"
 
 #include <stdarg.h>
@@ -10,6 +11,7 @@
 #include <time.h>
 
 #include "scsi_target.h"
+#include "tests/unit/fake.h"
 #include "tests/unit/test.h"
 
 #define MAX_COMMANDS 40 /* more than any operation issues */
@@ -22,6 +24,13 @@ int nanosleep(const struct timespec *time, struct timespec *left)
 {
 	(void)time, (void)left;
 	return 0;
+}
+
+static bool is_mounted; /* on the node that acts */
+
+FAKE(bool, disk_is_in_use)(const char *)
+{
+	return is_mounted;
 }
 
 /* Makes host `i` the initiator, and returns its description as node i + 1. */
@@ -70,6 +79,7 @@ static bool is_sole_holder(int i)
 static int setup(void **state)
 {
 	(void)state;
+	is_mounted = false;
 	target_reset();
 	return 0;
 }
@@ -107,6 +117,43 @@ TEST(preempted_node_cannot_reclaim, setup)
 	assert_true(is_sole_holder(1));
 	assert_int_equal(reserve_as(0, 9), SCSI_PR_OK);
 	assert_true(is_sole_holder(0));
+}
+
+TEST(disk_in_use_keeps_its_reservation, setup)
+{
+	assert_int_equal(reserve_as(0, 7), SCSI_PR_OK);
+	is_mounted = true;
+	assert_int_equal(release_as(0), SCSI_PR_OK);
+	assert_true(is_sole_holder(0));
+}
+
+/* The old mount has cached data from before the other node wrote to the disk. */
+TEST(preempted_node_does_not_register_while_the_disk_is_in_use, setup)
+{
+	struct scsi_pr_node n;
+
+	assert_int_equal(reserve_as(0, 7), SCSI_PR_OK);
+	assert_int_equal(reserve_as(1, 8), SCSI_PR_OK);
+	assert_int_equal(release_as(1), SCSI_PR_OK);
+	is_mounted = true;
+	assert_int_equal(reserve_as(0, 9), SCSI_PR_FAILED);
+	n = act_as_node(0, 0);
+	assert_int_equal(scsi_pr_register_node(&disk, &n, errmsg), SCSI_PR_FAILED);
+	assert_int_equal(target.key[0], 0);
+}
+
+TEST(each_of_several_disks_must_succeed, setup)
+{
+	static const struct disk_list lists[] = {{.n = 2, .name = {"no-such-disk", "null"}},
+						 {.n = 2, .name = {"null", "no-such-disk"}}};
+	const struct scsi_pr_node n = act_as_node(0, 7);
+
+	for (const struct disk_list *disks = lists; disks < lists + 2; disks++) {
+		assert_int_equal(scsi_pr_acquire(disks, &n, errmsg), SCSI_PR_FAILED);
+		assert_int_equal(scsi_pr_preempt_node(disks, &n, "n2", errmsg), SCSI_PR_FAILED);
+		assert_int_equal(scsi_pr_check_node_fenced(disks, &n, "n2", errmsg),
+				 SCSI_PR_FAILED);
+	}
 }
 
 /* An unreachable disk proves neither that the reservation is gone nor that a node is fenced. */
