@@ -67,7 +67,7 @@ check-rhel9 check-arm64 check-big-endian: check-%:
 
 $(B)/test/ocf-sim: $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/ocf/*.c)) $(call lib,agent/drivers/ocf lib/varlink lib/util)
 	$(call own_link,$(call pkg,--libs jansson))
-check-sim: $(B)/bin/holdfast-sim $(B)/test/ocf-sim ## cluster simulation and its mutants
+check-sim: $(B)/bin/holdfast-sim $(B)/test/ocf-sim $(TEST_LIBS) ## cluster simulation and its mutants
 	$(needs) check
 	$(call pytest,-n auto tests/sim)
 sim: $(B)/bin/holdfast-sim ## longer simulation: make sim RUNS=1000000 [SEED=1]
