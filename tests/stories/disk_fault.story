@@ -117,6 +117,17 @@ story a group with a leak is not released by the lease (K23)
 	n0 gets LEAK resource=r1 kind=LEAK_NONE text=""
 	the disk of n0 hangs; wait 12s; n0 keeps the group
 
+story a leak prevents the release before the coordinator has recorded it (K23)
+	an isolated group; n0 submits GROUP_MOVE of g0 to n1; wait 200ms; g0 is online on n1
+	the disk of n1 hangs; wait 9995ms; set queue_us[n1]=20ms
+	n1 gets LEAK resource=r1 kind=LEAK_PROVEN text=""; wait 200ms
+	n0 runs none of r0 r1; n1 is leased; no event VOLUME_DISK_HUNG
+
+story a slow stop after a network outage does not release the group (G3)
+	an isolated group; set slow[n0]={r1}; isolate all; wait 100ms; restore all; wait 500ms
+	n0.view.members = {n0,n1,n2}; n0 runs r0 r1; n1 runs none of r0 r1; not n0 is leased
+	r1 succeeds on n0; wait 200ms; g0.state = GROUP_ONLINE
+
 story a group is released only when its addresses are removed
 	a volume on 3 nodes with 1 witness; give g0 lease_suffices=yes
 	give r1 address=yes stop_timeout_us=1min

@@ -118,4 +118,21 @@ static inline void lose_rows_of_volumes(struct world *w, uint8_t from)
 			w->queue[k]->vector.n_volumes = 0;
 }
 
+/*
+ * Like drbd_run(), but the part of each heartbeat that has the volume records and reports is lost
+ * between the given senders and receivers.
+ */
+static inline void drbd_run_losing_rows(struct world *w, uint64_t us, node_mask from, node_mask to)
+{
+	for (uint64_t at = 0; at < us; at += DELAY_US / 2) {
+		for (unsigned int k = 0; k < w->n_queue; k++)
+			if (node_mask_has(from, w->queue[k]->from) &&
+			    node_mask_has(to, w->queue[k]->to))
+				w->queue[k]->vector.n_volumes = 0;
+		run_until(w, DELAY_US / 2, NULL);
+		drbd_work(w, 0);
+		drbd_work(w, 1);
+	}
+}
+
 #endif

@@ -145,6 +145,14 @@ story a witness that has missed the takeover does not vouch (L31)
 	isolate n1; wait 100ms; n2.g0.desired.owner = n0
 	restore n0 n2; within 1s g0 on n0; no event GROUP_UNPARKED
 
+story witnesses that have missed the takeover do not vouch in their next view either (L31)
+	cluster of 5 with 3 witnesses; give g0 park_timeout_us=1min; start
+	isolate n0; within 1s n1.view.members = {n1,n2,n3,n4}
+	isolate n1; wait 10ms; n2.g0.desired.owner = n0
+	within 1s n2.view.members = {n2,n3,n4}; wait 100ms
+	restore n0 n2; restore n0 n3; restore n0 n4
+	within 1s g0 on n0; event GROUP_PARKED; no event GROUP_UNPARKED
+
 story an owner that is readmitted with an excluded lease is not adopted (L32)
 	a parkable group; configure lease_us=500ms; start; isolate n0; within 1s n1.view.members = {n1,n2}
 	isolate n1; restore n0 n2; within 200ms n0.view.members = {n0,n2}; no event GROUP_PARKED

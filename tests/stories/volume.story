@@ -19,6 +19,9 @@ define move g0 to $n: n0 submits GROUP_MOVE of g0 to $n
 define promote $n -> $answer
 	n2 submits VOLUME_PROMOTE of v0 on $n with value=77; wait 500ms; reply $answer
 
+define the volume rows from $senders to $receivers are lost for $time
+	call drbd_run_losing_rows $time $senders $receivers
+
 define all are reconfigured: for n in all: $n is reconfigured
 condition g0 lacks its data: g0 is not online and g0 is blocked by DATA
 
@@ -54,6 +57,29 @@ story writes do not resume before the record is on the disks of a majority (U4a)
 	the record lists {n0}; not n0 writes standalone; no event VOLUME_BLOCKED
 	wait 10s; event VOLUME_BLOCKED once
 	set disk_slow[n1]=no; call finish_write n1; wait 100ms; n0 writes standalone
+
+# n0 stays the coordinator, so the owner's reports must cross the network.
+define started on n1: started; move g0 to n1; wait 200ms; g0 is online on n1
+
+story writes do not resume by the record of an earlier loss of the same replica (U4)
+	started on n1; the replicas disconnect; wait 100ms; the record lists {n1}
+	set queue_us[n1]=10ms; the replicas can connect; wait 2ms # this report is still in flight
+	set lose[n1][n0]=yes lose[n1][n2]=yes; the replicas disconnect
+	during 15ms not n1 writes standalone
+	power off n1; the record lists {n0,n1}; wait 200ms; g0 is online on n0
+
+story a report that arrives late does not put a stale replica back into the record (U4, D2)
+	started on n1; set queue_us[n1]=15ms; wait 10ms; set queue_us[n1]=0
+	the replicas disconnect; wait 3ms; n1 writes standalone
+	power off n1; wait 200ms; the record lists {n1}; g0 lacks its data
+
+story a restarted owner that reuses a report number waits for a record of that report (U4)
+	started on n1; set disk_slow[n1]=yes
+	the replicas disconnect; wait 100ms; the replicas can connect; wait 100ms
+	set disk_slow[n1]=no stuck[n1]={r0}; clear DRBD.said[n1] directive[n1]; boot n1
+	the replicas disconnect; the volume rows from {n0,n2} to {n1} are lost for 100ms
+	during 100ms not n1 writes standalone or the record lists {n1}
+	n1 writes standalone
 
 story writes resume although a member cannot write its state file (U4)
 	started; set disk_fails[n2]=yes
@@ -164,6 +190,25 @@ story a rolled-back replica with writes that its peer lacks is not overwritten (
 	request GROUP_STOP of g0 -> ACCEPTED; wait 1s; directive[n1].stamp_action = STAMP_HOLD
 	promote n1 -> ACCEPTED; directive[n1].stamp_action = STAMP_ACCEPT
 
+# The node then cannot tell by itself that a replica once had the stamp 100.
+define the state file of $n is rolled back
+	for i in 0 1: set disk[$n].volumes[0].desired.stamps[$i]=99
+
+story a rolled-back replica does not connect before the stamps of all members have arrived (U18b)
+	started; both replicas have the stamp 100; request GROUP_STOP of g0 -> ACCEPTED
+	power off n1; wait 100ms; set DRBD.stamp[n1]=99; the state file of n1 is rolled back; boot n1
+	the volume rows from {n0,n2} to {n1} are lost for 100ms
+	n1.view.members = {n0,n1,n2}; not n1 is rolled back; directive[n1].may_connect = {}
+	wait 100ms; n1 is rolled back; directive[n1].may_connect = {}
+
+story a replica is not overwritten from a peer that has not noticed its own rollback yet (U18c)
+	started; both replicas have the stamp 100; power off all; wait 100ms
+	set DRBD.stamp[n0]=99 DRBD.stamp[n1]=99; the state file of n1 is rolled back; boot all
+	the volume rows from {n0,n2} to {n1} are lost for 300ms
+	n0.v0.desired.version.epoch = n0.view.epoch; n0 is rolled back; not n1 is rolled back
+	directive[n0].stamp_action = STAMP_HOLD
+	wait 100ms; n1 is rolled back; directive[n0].stamp_action = STAMP_HOLD
+
 story an administrator accepts a rolled-back replica (U18d)
 	started; both replicas have the stamp 100; power off all; wait 100ms
 	set DRBD.stamp[n1]=99; boot n1 n2; wait 3s; g0 lacks its data
@@ -236,6 +281,14 @@ story after all records are lost, an administrator can declare the other replica
 	promote n1 -> ACCEPTED; wait 1s; g0 is online on n1
 	# All nodes remember the decision from now on.
 	power off n2 n1; wait 100ms; boot n1 n2; wait 3s; g0 is online on n1
+
+story a former owner does not resume writes by a record that may be stale (U4, U11)
+	started; set stuck[n0]={r0}; the replicas disconnect; call drbd_work n0
+	wait 100ms without DRBD; the record lists {n0} # the helper has not resumed the writes yet
+	isolate n0; wait 100ms without DRBD; promote n1 -> ACCEPTED; n1 writes standalone
+	power off n1 n2; set disk[n2].n_volumes=0 # the witness has lost its record of the volume
+	reconnect n0; boot n2; wait 1s
+	n0.view.members = {n0,n2}; n0 runs r0; not n0 writes standalone
 
 story a state loss on one node causes no wait, because the others have the records
 	started
