@@ -14,8 +14,8 @@ soak bench:
 .PHONY: soak bench $(LONG_TESTS)
 
 # ---- soak tests ----
-# .ci/nightly runs each of them with SHORT=1 and a new SEED, unless its description contains
-# "virtual machines".
+# Each of them needs a line in .ci/stages, unless its description contains "virtual machines". The
+# nightly run sets SHORT=1 and a new SEED.
 short = $(filter 1,$(SHORT))
 # $(call size,VARIABLE,FULL,SHORT): the value of the variable, or else its default for this form.
 size = $(or $($(1)),$(if $(short),$(3),$(2)))

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests which failures the gate repeats, and that the nightly run continues after a failure."""
+"""Tests which failures the gate repeats, and what the nightly run selects and reports."""
+import collections
 import os
 import re
 import shutil
 import subprocess
 import sys
+import time
 
 import pytest
 
@@ -170,47 +172,107 @@ def test_failures_are_classified(errors, violation, repeatable):
 
 
 FAKE_MAKE = '''case $* in
-"-s soak T=") printf 'new  a test\\nsan  in virtual machines\\n' ;;
 check-sim | check-vm) echo "FAILED test of $1"; exit 2 ;;
 *) echo "$*" >>calls; sleep ${HANG:-0} ;;
 esac'''
+DAYS = ('Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat', 'Sun')
+Stage = collections.namedtuple('Stage', 'day minutes')
+
+
+def commit(directory, *paths, age_s=0):
+    """Commits the files at `paths`, each with a slow test as its content."""
+    for path in paths:
+        (directory / path).parent.mkdir(parents=True, exist_ok=True)
+        (directory / path).write_text('@pytest.mark.slow\n')
+    git = ('git', '-c', 'user.name=test', '-c', 'user.email=test@example.org')
+    date = f'{time.time() - age_s:.0f} +0000'
+    for command in (('init',), ('add', *paths), ('commit', '-m', 'test')):
+        assert run(directory, *git, *command, GIT_COMMITTER_DATE=date).returncode == 0
 
 
 @pytest.fixture
 def nightly(tmp_path):
+    """Runs .ci/nightly with a fake make, in a repository whose last commit is two days old."""
     shutil.copytree(f'{TOP}/.ci', tmp_path / '.ci')
+    commit(tmp_path, 'tests/harness/durations.txt', 'rest/old.c', age_s=2 * 86400)
     for name, text in {
         'packaging/install-deps': '',
+        'tests/build': '',
         'tests/run-in-clean-root': 'exec "$@"',
         'bin/make': FAKE_MAKE,
+        # Show only the command, because following the log would cost 0.1 s for each stage.
+        'bin/tail': 'for log; do :; done; head -n 1 "$log"',
     }.items():
-        (tmp_path / name).parent.mkdir()
+        (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(f'#!/bin/sh\n{text}\n')
         (tmp_path / name).chmod(0o755)
-    path = f'{tmp_path}/bin:{os.environ["PATH"]}'
-    return lambda *stages, **more: run(tmp_path, '.ci/nightly', *stages, PATH=path, SEED='', **more)
+    defaults = dict(PATH=f'{tmp_path}/bin:{os.environ["PATH"]}', SEED='', DAY='Sat', SINCE='')
+    return lambda *stages, **more: run(tmp_path, '.ci/nightly', *stages, **{**defaults, **more})
+
+
+def list_stages():
+    rows = map(str.split, run(TOP, '.ci/nightly', '--list').stdout.splitlines())
+    return {name: Stage(day, int(minutes)) for name, day, minutes, *_ in rows}
+
+
+def started_stages(result):
+    return re.findall(r'^== run_stage (\S+)$', result.stdout, re.M)
 
 
 def test_nightly_continues_and_lists_all_failures(tmp_path, nightly):
-    result = nightly()
+    result = nightly('--all')
     summary = result.stdout.partition('stages passed')[2]
-    assert result.returncode == 1 and 'lint' in (tmp_path / 'calls').read_text()
+    assert result.returncode == 1 and started_stages(result) == list(list_stages())
     assert re.findall('FAILED test of (.*)', summary) == ['check-sim', 'check-vm']
     assert nightly('fuzz', 'lint').returncode == 0
     assert len(list(tmp_path.glob('build/nightly/*/lint.log'))) == 2
     assert nightly('fuzz', 'nothing').returncode == 64
 
 
-def test_nightly_finds_soak_tests_and_prints_new_seeds(tmp_path, nightly):
-    output = nightly('soak').stdout + nightly('soak-new').stdout
+def test_nightly_runs_every_stage_within_a_week(nightly):
+    stages = list_stages()
+    nights = [started_stages(nightly(DAY=day)) for day in DAYS]
+    assert set().union(*nights) == set(stages)
+    # The installation of packages and the build need the rest of the night.
+    assert max(sum(stages[name].minutes for name in night) for night in nights) <= 80
+    assert nightly(DAY='Monday').returncode == 64
+
+
+def test_nightly_has_every_soak_test_without_virtual_machines():
+    lines = run(TOP, 'make', '-s', 'soak', 'T=', MAKEFLAGS='').stdout.splitlines()
+    expected = {f'soak-{line.split()[0]}' for line in lines if 'virtual machines' not in line}
+    assert {name for name in list_stages() if name.startswith('soak-')} == expected
+
+
+def test_nightly_adds_the_stages_for_recent_changes_that_fit(tmp_path, nightly):
+    usual = started_stages(nightly())
+    commit(tmp_path, 'tests/model/a.pml', 'tests/e2e/test_new.py')
+    assert started_stages(nightly()) == [*usual, 'changed-tests', 'model']
+    assert 'PYTEST_ARGS=tests/e2e/test_new.py' in (tmp_path / 'calls').read_text()
+    assert started_stages(nightly(SINCE='HEAD')) == usual
+    assert nightly(SINCE='unknown').returncode == 64
+
+    result = nightly(NIGHT_LIMIT_S='600')
+    assert result.returncode == 0 and started_stages(result) == [*usual, 'changed-tests']
+    assert 'no time tonight for: model' in result.stdout
+
+
+def test_nightly_prints_new_seeds(tmp_path, nightly):
+    output = nightly('soak-rest').stdout + nightly('soak-rest').stdout
     calls = set((tmp_path / 'calls').read_text().splitlines())
     assert len(calls) == 2
-    assert all(call.startswith('soak T=new SHORT=1 SEED=') and call in output for call in calls)
+    assert all(call.startswith('soak T=rest SHORT=1 SEED=') and call in output for call in calls)
 
 
 def test_nightly_ends_a_stage_at_its_limit(nightly):
-    result = nightly('lint', HANG='9999', STAGE_LIMIT='0.2s')
-    assert result.returncode == 1 and result.stdout.endswith('FAILED to finish within 0.2s\n')
+    result = nightly('lint', HANG='9999', STAGE_LIMIT_S='1')
+    assert result.returncode == 1 and result.stdout.endswith('FAILED to finish within 1 s\n')
+
+
+def test_nightly_ends_with_the_night_and_fails_the_stages_that_it_missed(nightly):
+    result = nightly(HANG='9999', NIGHT_LIMIT_S='2')
+    assert result.returncode == 1 and '== 0 of ' in result.stdout
+    assert 'FAILED to start' in result.stdout.splitlines()[-1]
 
 
 @pytest.mark.parametrize('kind', ['soak', 'bench'])
