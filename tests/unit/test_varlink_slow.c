@@ -219,16 +219,20 @@ TEST(flood_does_not_starve_timers, server_setup, server_teardown)
 {
 	struct fixture *f = *state;
 	sd_event_source *tick;
-	unsigned int ticks = 0;
+	unsigned int ticks = 0, cpu_ms;
 	struct raw raw;
 
 	f->big = big_object(100000);
+	clock_t cpu_before = clock();
+
 	assert_true(sd_event_add_time_relative(f->event, &tick, CLOCK_MONOTONIC, 1000, 1, on_tick,
 					       &ticks) >= 0);
 	assert_true(sd_event_source_set_enabled(tick, SD_EVENT_ONESHOT) >= 0);
 	assert_int_equal(run_as(f, geteuid(), (gid_t[]){getegid()}, 1, child_flood), 0);
-	print_message("%u ticks of 1 ms in 500 ms of flood\n", ticks);
-	assert_true(ticks >= 10);
+	/* Unlike the daemon, this process has no priority, so only its own CPU time counts. */
+	cpu_ms = (unsigned int)((clock() - cpu_before) * 1000 / CLOCKS_PER_SEC);
+	print_message("%u ticks of 1 ms in %u ms of work on the flood\n", ticks, cpu_ms);
+	assert_true(ticks > cpu_ms / 50);
 	sd_event_source_disable_unref(tick);
 	run_until_clients(f, 0);
 	while (sd_event_run(f->event, 0) > 0)

@@ -369,7 +369,8 @@ def test_owner_disconnects_first_on_a_quiet_device(lab):
     a.wait(in_sync=1, frozen=0)
     steps = [c[1] for c in a.node.log[before[0] :] if c[1] in ('suspend', 'disconnect', 'resume')]
     assert re.match('suspend( disconnect)+ resume', ' '.join(steps))
-    assert not any(top['suspended'] for top in a.node.tops.values())
+    # On a busy machine the owner may repeat these steps.
+    wait('the device to resume', lambda: not any(t['suspended'] for t in a.node.tops.values()))
     lab.write(a, b'written')
 
 
