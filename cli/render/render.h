@@ -81,7 +81,7 @@ void render_quorum_disk(const struct render *render, const json_t *disk);
 void render_table(const struct render *render, const struct status_field *fields,
 		  const json_t *rows);
 
-/* ---- Helpers shared by render_*.c ---- */
+/* ---- common.c: helpers for the other files ---- */
 
 /*
  * Returns `status` if it is one of the twelve known status names, such as "Online" or "Normal", and
@@ -143,7 +143,7 @@ void render_item_status(const struct render *render, const char *name, const cha
  */
 void render_replica_state(const struct render *render, const json_t *replica);
 
-/* ---- render_fence.c ---- */
+/* ---- fence.c ---- */
 
 /* Returns the fencing status of `server`, or NULL if it has no device and is not being fenced. */
 const json_t *render_find_node_fencing(const json_t *status, const char *server);

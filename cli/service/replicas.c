@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * `holdfast service add --replicate`: chooses the directories, the node whose data count, and the
- * volumes. Nothing is changed here; service_migrate.c carries the plan out.
+ * volumes. Nothing is changed here; migrate.c carries the plan out.
  */
 #include "cli/call.h"
 #include "cli/commands/change.h"

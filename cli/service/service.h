@@ -4,9 +4,8 @@
 
 /*
  * The parts of `holdfast service add` (docs/design/applications.md). service.c has the commands and
- * the plan, service_nodes.c inspects and prepares the nodes, service_disk.c deals with the shared
- * disk, service_replicas.c and service_migrate.c with --replicate, and service_start.c follows the
- * start.
+ * the plan, nodes.c inspects and prepares the nodes, disk.c deals with the shared disk,
+ * replicas.c and migrate.c with --replicate, and start.c follows the start.
  */
 
 #include "cli/cli.h"
@@ -61,7 +60,7 @@ struct service {
 	char failure[SERVICE_LINE_SIZE];
 };
 
-/* ---- service_step.c ---- */
+/* ---- step.c ---- */
 
 /* Replaces s->plan with the output of holdfast-tool's `subcommand`. Exits on an error. */
 void service_make_plan(struct service *s, const char *subcommand);
@@ -91,7 +90,7 @@ void service_defer_signals(void);
 /* Returns true, with s->failure, if a signal has asked the command to end. */
 bool service_is_interrupted(struct service *s);
 
-/* ---- service_nodes.c ---- */
+/* ---- nodes.c ---- */
 
 /* Sets s->resolved and s->unit for the array `names`. Exits on an error. */
 void service_resolve_units(struct service *s, json_t *names);
@@ -112,7 +111,7 @@ bool service_prepare_nodes(struct service *s);
 void service_restore_nodes(const struct service *s);
 bool service_group_has_leak(const struct service *s, const json_t *status);
 
-/* ---- service_disk.c ---- */
+/* ---- disk.c ---- */
 
 /*
  * Reports in s->problems the files that the disk would hide, and the accounts whose IDs differ. For
@@ -122,7 +121,7 @@ void service_check_disk(struct service *s);
 /* Prints the commands that move s->data to a shared disk. */
 void service_print_disk_advice(const struct service *s);
 
-/* ---- service_replicas.c ---- */
+/* ---- replicas.c ---- */
 
 /* Fills in s->replicas and the fields that follow it. Exits if they cannot be replicated. */
 void service_plan_replicas(struct service *s, const struct cli_args *args);
@@ -134,7 +133,7 @@ void service_refuse_unused_volumes(struct service *s);
 /* Returns the notes of a volume that was created for the unit, or NULL. The caller owns them. */
 json_t *service_read_volume_notes(const json_t *volume, const char *unit);
 
-/* ---- service_migrate.c: a bool result is false with s->failure ---- */
+/* ---- migrate.c: a bool result is false with s->failure ---- */
 
 /* Creates the volumes, and runs the first pass of the copy. */
 bool service_copy_while_running(struct service *s);
@@ -147,7 +146,7 @@ void service_abandon_copies(struct service *s);
 /* Deletes the volumes of those copies. Counts in s->problems the volumes that are left. */
 void service_delete_copies(struct service *s);
 
-/* ---- service_start.c ---- */
+/* ---- start.c ---- */
 
 bool service_needs_restart(const struct service *s);
 /* Carries out the plan until the service answers. Undoes all changes and exits on a failure. */
