@@ -2,6 +2,7 @@
 """Hooks for all tests: collection, skips by privilege, scheduling and the summary of a run."""
 import collections
 import contextlib
+import gc
 import os
 import shutil
 import signal
@@ -77,6 +78,15 @@ def pytest_configure(config):
         environment.privilege_level()
 
 
+@pytest.hookimpl(hookwrapper=True)
+def pytest_collection():
+    """Keeps the garbage collector away from the thousands of items, which live until the end."""
+    gc.disable()
+    yield
+    gc.freeze()
+    gc.enable()
+
+
 def pytest_collect_file(file_path, parent):
     if file_path.match('tests/unit/test_*.c') or file_path.match('tests/stories/*.story'):
         return cmocka.Program.from_parent(parent, path=file_path)
@@ -122,7 +132,7 @@ def pytest_terminal_summary(terminalreporter, config):
         durations = collections.Counter()
         for report in reports:
             durations[report.nodeid] += report.duration
-        scheduler.write_durations(durations)
+        scheduler.update_durations(durations)
 
 
 def pytest_unconfigure(config):

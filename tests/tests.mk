@@ -15,7 +15,7 @@ $(B)/test/%: private ALL_LDFLAGS += $(if $(SAN)$(DEBUG),,-Wl$(comma)--strip-debu
 # Most tests wait for timeouts, so there are more workers than processors.
 JOBS ?= $(shell n=$$((2 + 4 * $$(nproc))); echo $$((n < 20 ? n : 20)))
 # $(call pytest,ARGUMENTS): runs the tests that ARGUMENTS select. PYTEST_ARGS adds options.
-pytest = $(Q)$(2) BUILD=$(B) CC=$(CC) tests/run-in-namespace /usr/bin/python3 -m pytest -q $(1) $(PYTEST_ARGS)
+pytest = $(Q)$(2) PYTHONDONTWRITEBYTECODE= BUILD=$(B) CC=$(CC) tests/run-in-namespace /usr/bin/python3 -m pytest -q $(1) $(PYTEST_ARGS)
 # $(call pytest_with,VARIABLES,TEST): runs one long test without a time limit and shows its output.
 pytest_with = $(call pytest,-s --timeout=0 $(2),$(1))
 
@@ -186,13 +186,18 @@ coverage: ## line coverage of the unit tests and a short simulation, by director
 	$(Q)build/flavour-cov/bin/holdfast-sim --runs 100
 	$(Q)tests/lint/coverage build/flavour-cov
 
+# Compiles the Python tests once, beside the build. Otherwise every worker would compile all of them.
+test-bytecode:
+	$(Q)PYTHONDONTWRITEBYTECODE= /usr/bin/python3 -m pytest --collect-only >/dev/null 2>&1 || true # the run reports errors
+.PHONY: test-bytecode
+
 # $(call check_suite,EXCLUDED): builds the tests and runs all but those with the EXCLUDED markers.
 define check_suite
 	$(needs) || [ $$? = 75 ] # tests that lack an optional part are reported as skipped
-	+$(Q)tests/build build-tests
+	+$(Q)tests/build test-bytecode build-tests
 	$(call pytest,-n $(JOBS) --junitxml=$(B)/junit-$@.xml -m "not (vm or stock or stress$(if $(1), or $(1)))")
 endef
-check: ##! run every kind of test, in about 10 minutes; for one kind: make check-unit, ...
+check: ##! run every kind of test, in about 5 minutes; for one kind: make check-unit, ...
 	$(Q)rm -f $(B)/seen-states
 	$(call check_suite,slow)
 check-all: ##! all tests that need no virtual or stock machine, in about two hours on two cores

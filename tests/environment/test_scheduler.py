@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from harness import TOP
+from harness import TOP, scheduler
 
 TIMED = '''
 import os, time, pytest
@@ -54,6 +54,15 @@ def test_serial(): pass
 '''
 
 
+def test_updating_durations_keeps_the_tests_that_have_not_run(tmp_path, monkeypatch):
+    file = 'tests/environment/test_scheduler.py'
+    kept, renamed = f'{file}::test_updating_durations[a]', f'{file}::{"former_" * 2}name'
+    monkeypatch.setattr(scheduler, 'DURATIONS', tmp_path / 'durations.txt')
+    scheduler.DURATIONS.write_text(f'5 {kept}\n6 {renamed}\n7 tests/gone.py::a\n8 {file}::os\n')
+    scheduler.update_durations({f'{file}::os': 0.1, 'tests/new.py::a': 9})
+    assert scheduler.read_durations() == {kept: 5, 'tests/new.py::a': 9}
+
+
 def run_pytest(directory, source, workers):
     (directory / 'tests').mkdir()
     (directory / 'tests/test_sample.py').write_text(source)
@@ -87,6 +96,7 @@ def test_markers_control_the_schedule(tmp_path):
     assert len({pid for _, _, pid in runs['test_grouped']}) == 1
 
 
+@pytest.mark.slow
 def test_failures_crashes_and_skips_are_reported(tmp_path):
     result = run_pytest(tmp_path, OUTCOMES, workers=2)
     assert result.returncode == 1

@@ -17,7 +17,7 @@ import os
 
 from xdist.scheduler import LoadScheduling
 
-from harness import session_path
+from harness import TOP, session_path
 
 DURATIONS = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'durations.txt')
 SHORT_SECONDS = 3  # durations.txt omits shorter tests
@@ -30,12 +30,25 @@ def read_durations():
         return {test: int(seconds) for seconds, test in lines}
 
 
-def write_durations(durations):
-    """Replaces durations.txt. `durations` maps test IDs to seconds."""
+def still_exists(test):
+    """Returns whether the file of a test ID still mentions the test's name."""
+    path, _, name = test.partition('::')
+    try:
+        with open(os.path.join(TOP, path), encoding='utf-8') as file:
+            return name.removeprefix('test_').partition('[')[0] in file.read()
+    except FileNotFoundError:
+        return False
+
+
+def update_durations(measured):
+    """Writes `measured`, which maps test IDs to seconds, to durations.txt. Tests that have not run
+    keep their entries."""
+    known = {test: seconds for test, seconds in read_durations().items() if still_exists(test)}
+    durations = {**known, **measured}
     with open(DURATIONS, 'w', encoding='utf-8') as file:
         file.write(
-            '# Seconds per test, used only to start long tests first. To update this file:\n'
-            '#   make check-all PYTEST_ARGS=--update-durations\n'
+            '# Seconds per test, used to start long tests first and to plan the nightly run.\n'
+            '# To update the entries of some tests: make check PYTEST_ARGS=--update-durations\n'
         )
         file.writelines(
             f'{seconds:.0f} {test}\n'
