@@ -238,32 +238,10 @@ MUTANTS = {
     'p_restart_vouches': 'RESTARTS=1',
 }
 
-# `make check` runs only the small configurations and a mutant of every model.
-QUICK_CONFIGURATIONS = (
-    'pair',
-    'k_dark_cold',
-    'f_lives',
-    't_two',
-    'q_hold',
-    'v_copies',
-    'd_two',
-    'w_watchdog',
-)
-QUICK_MUTANTS = (
-    'no_wait',
-    'k_k6_old',
-    'f_takeover',
-    't_a3',
-    'q_start',
-    'v_freeze',
-    'o_compare',
-    'd_restarted',
-    'r_forgot',
-    's_free',
-    'w_counts',
-    'x_rejoin',
-    'p_ignores_exclusion',
-)
+# No change of the C code can affect a model, so `make check` only tries the machinery on the models
+# of the lease and of replicated data. The nightly run checks all after a change in this directory.
+QUICK_CONFIGURATIONS = ('pair', 'd_two')
+QUICK_MUTANTS = ('no_wait', 'v_freeze')
 
 # The searches that run long enough to benefit from an optimized build and a large hash table. The
 # size of the table affects only the speed, because colliding states are chained.

@@ -53,6 +53,7 @@ static const char usage[] =
 	"  --no-shrink      do not make a failing schedule smaller\n"
 	"  --flaps N        one cluster, N membership flaps, memory must stay flat\n"
 	"  --crowd N        so many nodes with 50 groups start together: how soon all serve\n"
+	"                   with --until: the run ends at that time\n"
 	"  --verbose        more figures\n";
 
 struct options {
@@ -573,7 +574,15 @@ static int run_seed_file(const struct options *o, const char *program)
 	return failed ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
-static uint64_t target_flaps, rss_early;
+static uint64_t target_flaps, rss_early, heap_early;
+
+/* Unlike the resident size, this shows a leak of a few bytes. It is 0 with AddressSanitizer. */
+static uint64_t allocated_bytes(void)
+{
+	struct mallinfo2 info = mallinfo2();
+
+	return info.uordblks + info.hblkhd;
+}
 
 static uint64_t resident_kib(void)
 {
@@ -589,15 +598,17 @@ static uint64_t resident_kib(void)
 
 static void sample_early_rss(const struct world *w)
 {
-	if (!rss_early && w->stats.views > target_flaps / 10)
+	if (!rss_early && w->stats.views > target_flaps / 10) {
 		rss_early = resident_kib();
+		heap_early = allocated_bytes();
+	}
 }
 
 static int run_flap_memory_test(const struct options *o)
 {
 	static struct schedule schedule;
 	struct world *w = world_new();
-	uint64_t rss;
+	uint64_t rss, heap;
 	bool ok;
 
 	target_flaps = o->flaps;
@@ -605,12 +616,17 @@ static int run_flap_memory_test(const struct options *o)
 	schedule_gen_flap_test(o->flaps, &schedule);
 	ok = world_run_schedule(w, &schedule);
 	rss = resident_kib();
+	heap = allocated_bytes();
 	printf("sim: %llu membership flaps, %llu views, "
 	       "resident %llu KiB early and %llu KiB late%s%s\n",
 	       (unsigned long long)o->flaps, (unsigned long long)w->stats.views,
 	       (unsigned long long)rss_early, (unsigned long long)rss, ok ? "" : ", ",
 	       ok ? "" : w->violation);
+	printf("sim: allocated %llu bytes early and %llu bytes late\n",
+	       (unsigned long long)heap_early, (unsigned long long)heap);
 	ok = ok && w->stats.views >= o->flaps && rss_early && rss <= rss_early + 256;
+	/* The slack is less than one allocation for each flap, whose smallest size is 32 bytes. */
+	ok = ok && heap <= heap_early + 8 * o->flaps;
 	world_free(w);
 	return ok ? EXIT_SUCCESS : EXIT_FAILURE;
 }
@@ -620,15 +636,18 @@ static int run_flap_memory_test(const struct options *o)
 
 /*
  * Returns the time at which all nodes are in one view and all groups run. CPU time is not
- * simulated.
+ * simulated. The simulation ends at `until_us`, unless that is 0.
  */
-static uint64_t measure_startup_time(struct world *w, const struct schedule *schedule)
+static uint64_t measure_startup_time(struct world *w, const struct schedule *schedule,
+				     uint64_t until_us)
 {
 	uint64_t next, converged_at = NEVER, poll_at = 0;
 	char reason[200];
 
 	world_start_schedule(w, schedule);
 	while (!w->violated && (next = world_next_event_time(w)) != NEVER && next <= w->ends_at) {
+		if (until_us && next > until_us)
+			break;
 		world_process_next_event(w);
 		if (converged_at != NEVER || w->now < poll_at)
 			continue;
@@ -643,12 +662,12 @@ static uint64_t measure_startup_time(struct world *w, const struct schedule *sch
  * Tests that the number of datagrams between each pair of nodes during start-up, apart from
  * periodic heartbeats, does not grow with the size of the cluster.
  */
-static int run_startup_scale_test(uint64_t n)
+static int run_startup_scale_test(uint64_t n, uint64_t until_us)
 {
 	static struct schedule schedule;
 	struct world *w = world_new();
 	schedule_gen_startup_test((uint8_t)n, &schedule);
-	uint64_t converged_at = measure_startup_time(w, &schedule);
+	uint64_t converged_at = measure_startup_time(w, &schedule, until_us);
 	uint64_t datagrams =
 		w->stats.datagrams / (n * (n - 1)) - w->now / schedule.config.interval_us;
 	bool ok = !w->violated && converged_at <= STARTUP_LIMIT_US && datagrams <= 200;
@@ -683,7 +702,7 @@ int main(int argc, char **argv)
 	if (o.flaps)
 		return run_flap_memory_test(&o);
 	if (o.crowd > 1 && o.crowd <= NODES_MAX)
-		return run_startup_scale_test(o.crowd);
+		return run_startup_scale_test(o.crowd, o.schedule.until_us);
 	if (o.seeds)
 		return run_seed_file(&o, argv[0]);
 	if (o.runs == 1)

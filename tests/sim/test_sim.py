@@ -19,20 +19,20 @@ MUTANTS = 'tests/sim/mutants'
 # of `chunk` seeds each.
 Campaign = collections.namedtuple('Campaign', 'options variable runs quick chunk')
 CAMPAIGNS = {
-    'mixed': Campaign('', 'RUNS', 8000, 200, 1000),
+    'mixed': Campaign('', 'RUNS', 8000, 80, 1000),
     'kernel': Campaign('--kernel', 'KERNEL_RUNS', 1500, 50, 750),
-    'offload': Campaign('--offload', 'OFFLOAD_RUNS', 1500, 50, 750),
-    'offload-kernel': Campaign('--offload --kernel', 'OFFLOAD_RUNS', 1500, 50, 750),
+    'offload': Campaign('--offload', 'OFFLOAD_RUNS', 1500, 25, 750),
+    'offload-kernel': Campaign('--offload --kernel', 'OFFLOAD_RUNS', 1500, 25, 750),
     'cuts': Campaign('--cuts', 'CUTS_RUNS', 1500, 100, 750),
     'two': Campaign('--two', 'TWO_RUNS', 4000, 448, 2000),
     'disk': Campaign('--disk', 'DISK_RUNS', 2000, 320, 1000),
     'disk-reach': Campaign('--disk --reach', 'DISK_RUNS', 2000, 40, 1000),
-    'volumes': Campaign('--volumes', 'VOLUME_RUNS', 3000, 100, 1000),
+    'volumes': Campaign('--volumes', 'VOLUME_RUNS', 3000, 60, 1000),
     'hung-disks': Campaign('--volumes --isolated', 'ISOLATED_RUNS', 1000, 10, 500),
-    'databases': Campaign('--databases', 'DATABASE_RUNS', 1000, 50, 500),
-    'sites': Campaign('--sites', 'SITES_RUNS', 500, 20, 250),
-    'enabled': Campaign('--enabled', 'ENABLED_RUNS', 1000, 40, 1000),
-    'by-hand': Campaign('--by-hand', 'ENABLED_RUNS', 1000, 40, 1000),
+    'databases': Campaign('--databases', 'DATABASE_RUNS', 1000, 30, 500),
+    'sites': Campaign('--sites', 'SITES_RUNS', 500, 8, 250),
+    'enabled': Campaign('--enabled', 'ENABLED_RUNS', 1000, 20, 1000),
+    'by-hand': Campaign('--by-hand', 'ENABLED_RUNS', 1000, 20, 1000),
     'failing': Campaign('--failing', 'FAILING_RUNS', 1000, 20, 500),
     'every-step': Campaign('--every-step', 'EVERY_STEP_RUNS', 100, 2, 100),
     'isolated': Campaign('--isolated', 'ISOLATED_RUNS', 1000, 40, 1000),
@@ -42,9 +42,9 @@ CAMPAIGNS = {
     'far-witness': Campaign('--far-witness', 'WITNESS_RUNS', 1000, 20, 500),
     'far-parking': Campaign('--far-witness --parking --kernel', 'WITNESS_RUNS', 1000, 10, 500),
     'clones': Campaign('--clones', 'CLONE_RUNS', 1000, 40, 1000),
-    'reach': Campaign('--reach', 'REACH_RUNS', 1000, 40, 1000),
-    'regroup': Campaign('--regroup', 'REGROUP_RUNS', 2000, 50, 1000),
-    'regroup-disk': Campaign('--regroup --disk', 'REGROUP_RUNS', 2000, 50, 1000),
+    'reach': Campaign('--reach', 'REACH_RUNS', 1000, 20, 1000),
+    'regroup': Campaign('--regroup', 'REGROUP_RUNS', 2000, 25, 1000),
+    'regroup-disk': Campaign('--regroup --disk', 'REGROUP_RUNS', 2000, 25, 1000),
     'fence': Campaign('--fence', 'FENCE_RUNS', 500, 20, 250),
     'lying': Campaign('--fence --lying', 'FENCE_RUNS', 250, 20, 250),
     'storage': Campaign('--fence --storage', 'FENCE_RUNS', 500, 20, 250),
@@ -134,13 +134,21 @@ def test_campaign(options, seed, runs):
     assert f'sim: {runs} schedules,' in output
 
 
-def test_memory_is_constant_while_membership_flaps(monkeypatch):
+@pytest.mark.parametrize(
+    'flaps', [500, pytest.param(setting('FLAPS', 10000), marks=pytest.mark.slow, id='long')]
+)
+def test_memory_is_constant_while_membership_flaps(monkeypatch, flaps):
     # ASan's quarantine of freed memory would look like a leak.
     monkeypatch.setenv('ASAN_OPTIONS', 'quarantine_size_mb=0:thread_local_quarantine_size_kb=0')
-    run(SIMULATOR, '--flaps', str(setting('FLAPS', 10000)))
+    run(SIMULATOR, '--flaps', str(flaps))
 
 
 def test_32_nodes_start_together():
+    run(SIMULATOR, '--crowd', '32', '--until', '600000')
+
+
+@pytest.mark.slow
+def test_32_nodes_stay_together():
     run(SIMULATOR, '--crowd', '32')
 
 

@@ -17,12 +17,12 @@ define a burst hits $set
 	for n in all: if $n is among $set: isolate $n
 	wait 175ms; restore all
 
-# Repeats the test 17 times, starting the first burst at a different point of the heartbeat interval
-# each time.
-define bursts at $lost do no harm while $still stand still
+# Repeats the test, starting the first burst at a different point of the heartbeat interval each
+# time.
+define bursts at $lost do no harm while $still stand still in $phases phases
 	let phase = 0
-	while phase < 17
-		three nodes with heartbeats every 50ms; wait (phase * 50ms / 17)
+	while phase < $phases
+		three nodes with heartbeats every 50ms; wait (phase * 50ms / $phases)
 		for n in all: if $n is among $still: freeze $n
 		for time in 1..3: a burst hits $lost; during 150ms n0 holds the group
 		for n in all: if $n is among $still: thaw $n
@@ -31,13 +31,19 @@ define bursts at $lost do no harm while $still stand still
 
 story bursts of loss lead to no failover
 	for lost in {n0} {n1} {n2} {n0,n1} {n0,n2} {n1,n2} {n0,n1,n2}
-		bursts at $lost do no harm while {} stand still
+		bursts at $lost do no harm while {} stand still in 17 phases
 
 # The kernels of stalled nodes must be probed again quickly, or their leases expire (K6).
 story loss bursts cause no failover while daemons are stalled
 	for lost in {n0} {n1} {n2} {n0,n1} {n0,n2} {n1,n2} {n0,n1,n2}
 		for still in {n0} {n1} {n2} {n0,n1} {n0,n2} {n1,n2}
-			bursts at $lost do no harm while $still stand still
+			bursts at $lost do no harm while $still stand still in 3 phases
+
+# pytest: slow
+story loss bursts cause no failover while daemons are stalled, in any phase
+	for lost in {n0} {n1} {n2} {n0,n1} {n0,n2} {n1,n2} {n0,n1,n2}
+		for still in {n0} {n1} {n2} {n0,n1} {n0,n2} {n1,n2}
+			bursts at $lost do no harm while $still stand still in 17 phases
 
 # n1 stalls twice, each time for less than `stall_timeout`. The owner stalls in between.
 story two stalls are not added up

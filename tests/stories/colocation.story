@@ -144,6 +144,7 @@ story the follower starts even if a monitor banned it beyond its wait timeout
 	g0 is online on n0; g1 is not online; n0 sees g1 blocked by MONITOR_ERROR
 	m0 reports NORMAL on all; wait 2s; both are on n0
 
+# pytest: slow
 story a monitor that fails wherever the follower runs moves the leader with backoff
 	colocated groups with a gate for g1; let end = (now.us + 10min); let at = n0; let moves = 0
 	m0 reports NORMAL on all; wait 1s

@@ -53,12 +53,12 @@ story there are never two owners, wherever a daemon freezes while the owner is e
 		let count = 0
 		while count < 60
 			cluster of 3; give g0 nodes=[n2,n1,n0]
-			boot with kernels and a stall timeout of 10s; wait 3s; g0 on n2
+			boot with kernels and a stall timeout of 10s; wait 300ms; g0 on n2
 			for other in n0 n1: drop heartbeats from $other to n2
 			drop heartbeats from n2 to n0; if not $heard: drop heartbeats from n2 to n1
 			for other in n0 n1: set kernels().lose_probes[$other][n2]=$unasked
 			wait 25ms; freeze $n after count actions; wait 300ms; frozen[$n]
-			thaw $n; wait 1s; g0 on n0 or g0 on n1
+			thaw $n; wait 500ms; g0 on n0 or g0 on n1
 			let count = (count + 1)
 
 story the new owner may freeze at any point while it takes over, loses or joins
@@ -66,7 +66,7 @@ story the new owner may freeze at any point while it takes over, loses or joins
 		3 nodes that may stall for 100ms
 		isolate n0; freeze n1 after $count actions; wait 300ms
 		reconnect n0; wait 300ms
-		thaw n1; wait 2s; not g0 nowhere
+		thaw n1; wait 1s; not g0 nowhere
 
 # ---- revocation (K9) ----
 

@@ -89,6 +89,7 @@ story a group fails back when the link returns, with backoff for a flapping link
 		n0 reports no unmet prerequisite; wait 1s; g0 is online on $at_first
 		wait $later; g0 is online on n0
 
+# pytest: slow
 story a group stops failing back to a link that is lost every five minutes
 	two groups on 3 nodes; give g0 failback=yes; start all; let returns = 0
 	for time in 1..10

@@ -30,6 +30,7 @@ story the programs move ahead of a foreign filter that was inserted first
 	the daemon checks its hooks; neither is answered; announce_and_count() = 0; raised() = 1
 	the daemon checks its hooks; raised() = 0; probes are answered; lease 1; 10.0.0.99 is found
 
+# pytest: slow
 story a foreign filter that keeps moving ahead is left alone and reported
 	a daemon; let times = 0
 	for round in 1..20: call put_before; the daemon checks its hooks; let times = (times + raised())
@@ -66,6 +67,7 @@ story the programs are attached to all interfaces except loopback, idempotently
 	call take_away "more" "ingress"; try_attach_datapath() = 3; more has a program
 	lo has no program; probes are answered
 
+# pytest: slow
 story the programs return when an interface is recreated, as after a driver reload
 	a daemon; ip link del left; call lay_cable; call add_node_addresses "left" "right"
 	try_attach_datapath() = 1; probes are answered
@@ -96,6 +98,7 @@ story a flagged interface is checked in every scan
 	while changed(): look() = 0
 	for time in 1..5: call take_away "b5" "egress"; call touch index_of("b5"); look() = 1
 
+# pytest: slow
 story an interface recreated with a reused index is checked within one scan cycle
 	a daemon; ip link add x index 7000 type veth peer name y index 7001; look() = 2
 	ip link del x; ip link add x index 7000 type veth peer name y index 7001
@@ -120,6 +123,7 @@ story a container port is filtered at tc, where deleting it is cheap, until it g
 	if tcx(): not pod is filtered at tc; not "tc qdisc show dev pod" shows "clsact"
 	detach() = 3; pod has no program; far has no program
 
+# pytest: slow
 story a container port with an ingress qdisc of its runtime is filtered at tcx (K13a)
 	a daemon; ip link add pod type veth peer name far; tc qdisc add dev pod ingress
 	if tcx()
@@ -129,6 +133,7 @@ story a container port with an ingress qdisc of its runtime is filtered at tcx (
 story a child process can attach the programs (K13)
 	a daemon; ip link add pod type veth peer name far; look_in_child() = 2; pod has a program
 
+# pytest: slow
 story a new container port is left alone at first, unless a floating IP needs it (K13a)
 	a daemon; ip link add pod type veth peer name far; call defer 600s index_of("far")
 	look() = 1; pod has no program; far has a program; interfaces() = 2; is_listed("far"); not is_listed("pod")
@@ -152,10 +157,12 @@ story a guest reaches the new owner, though the addresses are still here without
 	runs_at_guest("ip neigh flush all nud all"); ping_succeeds(GUEST, V4, yes); ping_succeeds(GUEST, V6, yes)
 	probes are answered # the programs on the bridge answer the probes
 
+# pytest: slow
 story a guest that has cached the old owner learns the new one from its announcement
 	a daemon on a bridge; lease 1; call add_fip "br0" V4; ping_succeeds(GUEST, V4, yes)
 	lease 2 is none; call claim V4; runs_at_guest("ip neigh show " V4 " | grep -q " RIGHT_MAC)
 
+# pytest: slow
 story a port that leaves its bridge is an interface like any other
 	a daemon on a bridge; left has no program
 	ip link del br0; ip addr add 10.0.0.1/24 dev left; changed(); the daemon checks its hooks

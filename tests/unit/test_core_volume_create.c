@@ -314,16 +314,11 @@ static uint64_t random_below(unsigned int *seed, uint64_t below)
 	return (uint64_t)rand_r(seed) % below;
 }
 
-/*
- * A volume is created despite random faults. Set SEED and RUNS in the environment to reproduce a
- * failure or to try more seeds.
- */
-TEST(creation_survives_random_faults)
+static void create_with_random_faults(unsigned int from, unsigned int runs)
 {
-	const char *runs = getenv("RUNS"), *first = getenv("SEED");
-	unsigned int from = first ? (unsigned int)atoi(first) : 1, bad = 0;
+	unsigned int bad = 0;
 
-	for (unsigned int k = from; k < from + (runs ? (unsigned int)atoi(runs) : 250); k++) {
+	for (unsigned int k = from; k < from + runs; k++) {
 		unsigned int seed = k * 7919U;
 		struct step_delays delays = {.first_report_us = random_below(&seed, 30) * MS,
 					     .connect_us = random_below(&seed, 50) * MS};
@@ -348,6 +343,19 @@ TEST(creation_survives_random_faults)
 		bad++;
 	}
 	assert_int_equal(bad, 0);
+}
+
+TEST(creation_survives_random_faults)
+{
+	create_with_random_faults(1, 80);
+}
+
+/* Set SEED and RUNS in the environment to reproduce a failure or to try more seeds. */
+/* pytest: slow */
+TEST(creation_survives_more_random_faults)
+{
+	create_with_random_faults((unsigned int)atoi(getenv("SEED") ?: "81"),
+				  (unsigned int)atoi(getenv("RUNS") ?: "400"));
 }
 
 /*

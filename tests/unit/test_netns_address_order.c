@@ -100,10 +100,14 @@ static void check_source_after_changes(struct netns_fixture *w, bool promote, bo
 	}
 
 CHANGES_TEST(prefix_24, false, false, 24)
+/* pytest: slow */
 CHANGES_TEST(prefix_24_with_pause, false, true, 24)
 CHANGES_TEST(prefix_24_promoted, true, true, 24)
+/* pytest: slow */
 CHANGES_TEST(prefix_32, false, true, 32)
+/* pytest: slow */
 CHANGES_TEST(prefix_unspecified, true, true, 0)
+/* pytest: slow */
 CHANGES_TEST(prefix_16, false, true, 16)
 
 /*

@@ -305,6 +305,7 @@ static void stream_check(int fd, pid_t pid)
 	close(fd);
 }
 
+/* pytest: slow */
 KERNEL_TEST(takeover_loses_no_packets)
 {
 	int out = stream_open(k->w->there);
@@ -387,6 +388,7 @@ KERNEL_TEST(takeover_merges_two_program_sets)
 
 /* ---- status information ---- */
 
+/* pytest: slow */
 KERNEL_TEST(program_info_for_status)
 {
 	static const char *const names[] = {"hf_ingress", "hf_egress", "hf_ingress_l3",

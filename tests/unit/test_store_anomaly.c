@@ -275,42 +275,60 @@ static unsigned int pick_variant(unsigned int call, unsigned int fault)
 	return (unsigned int)(sample_next(&random) >> 32) % VARIANTS;
 }
 
+/* Injects every fault at every call, in one variant for each; I/O errors get three variants. */
+static bool is_in_usual_set(unsigned int variant, unsigned int call, unsigned int fault)
+{
+	if (fault == SIM_EIO && (variant == VARIANT_LOSE_UNSYNCED || variant == VARIANT_RESTART))
+		return true;
+	return pick_variant(call, fault) == variant;
+}
+
 /*
- * Injects every fault at every call. Each combination runs in one variant, or in three for I/O
- * errors. With HOLDFAST_LONG, all variants are used.
+ * Runs every `stride`-th combination of the usual set. With HOLDFAST_LONG, the set has all
+ * variants.
  */
-static void inject_fault_at_every_call(bool states)
+static void inject_faults(bool states, unsigned int stride)
 {
 	static struct oracle witness, *w = &witness;
 	bool all = getenv("HOLDFAST_LONG") != NULL;
-	unsigned int runs = 0;
+	unsigned int combinations = 0;
 
 	for (unsigned int variant = 0; variant < VARIANTS; variant++) {
 		unsigned int n = run_with_fault(w, 0, SIM_EIO, variant, states);
 
 		assert_true(n > 30);
 		for (unsigned int at = 1; at <= n; at++)
-			for (unsigned int fault = 0; fault < SIM_FAULTS; fault++)
-				if (all || pick_variant(at, fault) == variant ||
-				    ((variant == VARIANT_LOSE_UNSYNCED ||
-				      variant == VARIANT_RESTART) &&
-				     fault == SIM_EIO)) {
+			for (unsigned int fault = 0; fault < SIM_FAULTS; fault++) {
+				if (!all && !is_in_usual_set(variant, at, fault))
+					continue;
+				if (combinations++ % stride == 0)
 					(void)run_with_fault(w, at, (enum sim_fault)fault, variant,
 							     states);
-					runs++;
-				}
+			}
 	}
-	print_message("%u runs of %d lives\n", runs, INCARNATIONS);
+	print_message("%u runs of %d incarnations\n", combinations / stride, INCARNATIONS);
 }
 
+TEST(states_when_some_calls_fail)
+{
+	inject_faults(true, 7);
+}
+
+TEST(events_when_some_calls_fail)
+{
+	inject_faults(false, 7);
+}
+
+/* pytest: slow */
 TEST(states_when_every_call_fails)
 {
-	inject_fault_at_every_call(true);
+	inject_faults(true, 1);
 }
 
+/* pytest: slow */
 TEST(events_when_every_call_fails)
 {
-	inject_fault_at_every_call(false);
+	inject_faults(false, 1);
 }
 
 /* ---- the file layer on its own ---- */

@@ -31,7 +31,7 @@ MUTANTS = {
 }
 
 
-@pytest.mark.parametrize('runs', [25, pytest.param(200, marks=pytest.mark.slow)])
+@pytest.mark.parametrize('runs', [10, pytest.param(200, marks=pytest.mark.slow)])
 def test_invariants_hold(runs):
     result = run_idle([f'{BUILD}/test/ocf-sim', '1', str(runs)])
     assert result.returncode == 0, result.stdout
