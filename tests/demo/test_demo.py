@@ -180,7 +180,7 @@ def check_stop(visitor, interrupt=False):
 @pytest.mark.parametrize(
     'options, mode',
     [
-        pytest.param(['--loopback'], 'loopback', id='loopback'),
+        pytest.param(['--loopback'], 'loopback', id='loopback', marks=pytest.mark.slow),
         pytest.param(
             ['--no-containers'], 'network namespaces', id='namespaces', marks=pytest.mark.netns
         ),
@@ -217,6 +217,7 @@ def test_interrupt_after_breaking_the_connected_node():
         check_stop(visitor, interrupt=True)
 
 
+@pytest.mark.slow
 def test_server_without_pid_file_does_not_outlive_its_node():
     """A node can lose power after its server has forked, but before the pid file is written."""
     with visit('loopback', ['--loopback']) as visitor:

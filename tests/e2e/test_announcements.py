@@ -103,7 +103,8 @@ class DualStackPair(DualStack, Pair):
         self.groups = self.default_groups()
 
 
-@pytest.mark.parametrize('kind', [DualStack, pytest.param(DualStackPair, marks=pytest.mark.slow)])
+@pytest.mark.slow
+@pytest.mark.parametrize('kind', [DualStack, DualStackPair])
 def test_client_is_served_after_partition_heals(use_cluster, kind):
     """The owner and the client are partitioned from the other nodes and the arbiter, if any, while
     the new owner announces the address.

@@ -324,6 +324,7 @@ def test_pair_without_gateway():
     report(check_fault_cases('gateway:n1', 'gateway-and-heartbeats:n1', 'gateway-and-power:n2'))
 
 
+@pytest.mark.slow
 def test_pair_graceful_shutdown():
     report(check_fault_cases('stopped:n1', 'stopped:n2', 'stopped-without-gateway:n1'))
 
@@ -495,6 +496,7 @@ def manual_examples():
     return [part.partition('\n.EE')[0] for part in text.split('.EX\n')[1:]]
 
 
+@pytest.mark.slow
 @pytest.mark.root
 def test_pair_setup_from_manual(use_cluster):
     """Follows the instructions in holdfast-two-nodes(7) exactly, except for the steps that install

@@ -52,6 +52,7 @@ class AuditedCluster(Cluster):
         return self.recorded_for(lambda: run_as(uid, OPERATORS, script, socket, told=calls))
 
 
+@pytest.mark.slow
 def test_one_person_has_one_name(use_cluster):
     c = use_cluster(AuditedCluster()).up()
     group = c.wait('the daemon', lambda: c.status('n1'))['groups'][0]['name']

@@ -127,7 +127,8 @@ def count_starts(c, node):
     return len(c.events(node, 'group-online'))
 
 
-@pytest.mark.parametrize('daemon', ['bird', pytest.param('frr', marks=slow)])
+@slow
+@pytest.mark.parametrize('daemon', ['bird', 'frr'])
 def test_route_follows_move_hang_and_power_cut(start, daemon):
     c, owner = start(daemon, extra='stall_timeout = "1s";')
     owner = other_node(c, owner)

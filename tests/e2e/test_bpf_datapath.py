@@ -173,6 +173,7 @@ def test_long_daemon_stall_causes_failover(use_cluster):
     report(f'outage {outage:.0f} ms, nobody else answered')
 
 
+@pytest.mark.slow
 def test_killed_daemon_fails_over_after_timeout(use_cluster):
     """After the daemon is killed with SIGKILL, the kernel keeps serving the floating IP until
     stall_timeout and then blocks it. A restarted daemon can rejoin the cluster.
@@ -947,6 +948,7 @@ def test_kernel_support_off(use_cluster):
     )
 
 
+@pytest.mark.slow
 def test_attach_helper_is_replaced(use_cluster):
     """holdfastd attaches its eBPF programs through a child process, and replaces that process if it
     dies (K13).

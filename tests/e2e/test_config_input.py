@@ -105,6 +105,7 @@ server.serve_forever()
 """
 
 
+@pytest.mark.slow
 @pytest.mark.netns
 def test_https_monitor(use_cluster):
     monitor = (

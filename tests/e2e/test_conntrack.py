@@ -186,6 +186,7 @@ def last_online_event_contains(c, node, what):
     )
 
 
+@pytest.mark.slow
 def test_connections_survive_failover(use_cluster):
     """An echo session and a download survive a link cut, a power failure and a manual move."""
     c = use_cluster(

@@ -100,6 +100,7 @@ def test_maintenance_mode_and_restart(c):
         assert c.address_owners() == ['n2']
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     'target', ['group web', pytest.param('resource a', marks=pytest.mark.slow)]
 )
@@ -185,6 +186,7 @@ def test_manual_failover_is_not_healthy_but_allows_a_drill(c):
     c.cli('n1', 'drill', 'web', '--yes')
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     'name, headline, code',
     [('a', 'down: 1 of 1 group has failed', 2), ('b', 'degraded: 1 of 1 group has partly', 1)],
@@ -253,6 +255,7 @@ def test_restart_is_refused_until_a_lost_node_is_confirmed_down(use_cluster):
         c.wait('a restart', lambda n=n: run(c, n, 'group', 'restart', 'web').returncode == 0)
 
 
+@pytest.mark.slow
 def test_restarts_are_announced_early(c, tmp_path):
     def preview(old, new):
         path = tmp_path / 'new.conf'
@@ -269,6 +272,7 @@ def test_restarts_are_announced_early(c, tmp_path):
         assert re.search(r"(cluster stop'\)|stopping the cluster): port", output)
 
 
+@pytest.mark.slow
 def test_maintenance_off_names_group_that_remains_covered(c):
     c.do('n1', 'maintenance', 'on', '--group', 'web')
     c.do('n1', 'maintenance', 'on', '--node', 'n1')
@@ -277,6 +281,7 @@ def test_maintenance_off_names_group_that_remains_covered(c):
     assert 'remains in maintenance' not in c.do('n1', 'maintenance', 'off', '--node', 'n1')
 
 
+@pytest.mark.slow
 def test_fenced_failover_is_listed_without_its_steps(use_cluster):
     c = use_cluster(PoweredCluster().up())
     owner = wait_fencing_ready(c)

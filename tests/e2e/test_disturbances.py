@@ -52,6 +52,7 @@ def c(use_cluster):
     return use_cluster(Disturbed(3)).up().create_cluster(config)
 
 
+@pytest.mark.slow
 def test_service_outlasts_network_outages(c):
     c.install_unit(f'ExecStartPre=sleep 1\nExecStart={SERVER} 8080')
     assert c.add_service()['tolerated_pause_us'] > 1000000

@@ -184,6 +184,7 @@ def run_scheduled_drill(c, *names):
     return ends
 
 
+@pytest.mark.slow
 def test_scheduled_drill_reports_regressions(use_cluster):
     """A scheduled drill runs on only one node, and moves each group to another node and back. A
     notification is sent only if the result is worse than that of earlier drills.

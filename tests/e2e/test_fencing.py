@@ -416,6 +416,7 @@ def test_false_bmc_success_prevents_takeover(use_cluster):
     report(f'no takeover by a lie; outage {outage:.0f} ms until it was true')
 
 
+@pytest.mark.slow
 @pytest.mark.root
 def test_fencing_with_fence_ipmilan(use_cluster):
     """Uses fence_ipmilan from the fence-agents package as the device."""

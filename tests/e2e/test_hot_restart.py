@@ -379,6 +379,7 @@ def rename_saved_field(c, node, old, new):
         os.pwrite(f.fileno(), struct.pack('Q', fnv1a), 40)
 
 
+@pytest.mark.slow
 def test_unmappable_state_is_not_resumed(use_cluster):
     """If a field of the lease state was renamed, a hot upgrade is rejected, and a daemon that is
     restarted after a kill starts cold.
@@ -434,6 +435,7 @@ def test_other_state_version(use_cluster):
     check(not has_resumed(c, owner), 'the state was resumed')
 
 
+@pytest.mark.slow
 def test_pair_hot_restart_without_peer(use_cluster):
     """Upgrades and kills the daemon while the peer is unreachable, and after the peer has stopped
     gracefully (K16a).

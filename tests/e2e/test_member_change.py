@@ -253,6 +253,7 @@ def test_owner_removed(use_cluster):
     report(f'the group moved in {outage:.0f} ms')
 
 
+@pytest.mark.slow
 def test_node_with_two_votes_is_removed_in_steps(use_cluster):
     """A node has so many votes that it cannot be removed in a single step. The command is rejected
     and does not stop the node.

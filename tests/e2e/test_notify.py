@@ -101,6 +101,7 @@ def check_isolated_node_is_quiet(c):
     )
 
 
+@pytest.mark.slow
 def test_incident_is_notified_once(use_cluster):
     """The coordinator dies and later returns. The new coordinator reports the incident once, even
     if its notifier restarts.

@@ -273,6 +273,7 @@ def test_failed_promotion_stays_in_the_status(use_cluster):
     c.wait_eligible_standby(b)
 
 
+@pytest.mark.slow
 def test_ocf_without_managers(use_cluster):
     """Promotion and failover work even if the manager process cannot run on either database node.
     """

@@ -844,6 +844,7 @@ def test_restart_is_refused_while_a_replica_is_in_maintenance(use_cluster):
         check(f'maintenance off --node {standby}' in refused.stderr, refused.stderr)
 
 
+@pytest.mark.slow
 def test_custom_replication_check(use_cluster):
     c = use_cluster(CustomAgent(witnesses=[WITNESS], detection='1s'))
     c.prepare_with_check()
@@ -860,6 +861,7 @@ def test_custom_replication_check(use_cluster):
     c.serving(WITNESS, ['n1'])
 
 
+@pytest.mark.slow
 def test_failover_needs_no_channel_to_the_witness(use_cluster):
     c = use_cluster(CustomAgent(witnesses=[WITNESS], detection='1s'))
     c.prepare_with_check()
@@ -928,6 +930,7 @@ def test_recorded_position_does_not_return_to_its_history(use_cluster):
     c.wait_in_sync()
 
 
+@pytest.mark.slow
 def test_failing_check_in_maintenance_prevents_failover(use_cluster):
     """The replica contains the last record, but the primary may be far ahead of it (G83)."""
     c = use_cluster(CustomAgent(witnesses=[WITNESS], detection='1s'))

@@ -63,6 +63,7 @@ def test_double_start_fails(use_cluster):
         c.close()
 
 
+@pytest.mark.slow
 @pytest.mark.root
 def test_crash_and_double_start_under_systemd_fail(use_cluster):
     c = use_cluster(Services()).up().create(unit('app.service'))

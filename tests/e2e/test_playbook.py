@@ -99,6 +99,7 @@ def play(c, *args):
     }
 
 
+@pytest.mark.slow
 def test_playbook_creates_and_updates_cluster(use_cluster):
     """The playbook creates a two-node cluster, changes it online, and is idempotent."""
     c = use_cluster(AnsibleMachines(nodes=2))

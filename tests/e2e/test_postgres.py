@@ -22,6 +22,7 @@ from power import PoweredCluster
 pytestmark = pytest.mark.root
 
 
+@pytest.mark.slow
 def test_postgres_create_and_switchover(use_cluster):
     """Creates a replicated database from two installed servers, one of which has data, and tests
     switchovers and online changes.

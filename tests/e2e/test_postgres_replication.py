@@ -281,6 +281,7 @@ def test_reboot_waits_for_standby(use_cluster):
     c.check_rows('after the rolling restart')
 
 
+@pytest.mark.slow
 def test_strict_mode(use_cluster):
     """No commit is acknowledged without a standby, so the standby can take over even if it was
     down when the primary failed."""
@@ -329,6 +330,7 @@ def wait_reader(c, nodes):
     c.wait(f'{nodes} to answer at the read-only address', answered)
 
 
+@pytest.mark.slow
 def test_quorum_commit_and_read_only_address(use_cluster):
     """Commits continue while the preferred standby receives nothing, and a failover then chooses
     the other standby. The read-only address stays on a usable standby."""

@@ -33,6 +33,7 @@ def wait_no_warnings(c):
     )
 
 
+@pytest.mark.slow
 def test_postgres_set_restarts_in_order(use_cluster):
     c = use_cluster(pair())
     c.ask('CREATE UNLOGGED TABLE sessions AS SELECT 1')

@@ -85,6 +85,7 @@ def spread_groups(c):
     return {node: count_stops(c, node) for node in c.names}
 
 
+@pytest.mark.slow
 def test_pair_port_forwards_nothing(use_cluster):
     c = use_cluster(with_heartbeat_network(Pair('240ms')).up())
     stops = spread_groups(c)
@@ -175,9 +176,8 @@ def test_three_nodes_port_forwards_nothing(use_cluster):
     wait_healthy(c)
 
 
-@pytest.mark.parametrize(
-    'make', [Cluster, pytest.param(Pair, marks=pytest.mark.slow)], ids=['three-nodes', 'pair']
-)
+@pytest.mark.slow
+@pytest.mark.parametrize('make', [Cluster, Pair], ids=['three-nodes', 'pair'])
 def test_full_queue(use_cluster, make):
     """The owner's packets are delayed in a full queue. Its heartbeats arrive, but every lease grant
     has expired by the time it is received.

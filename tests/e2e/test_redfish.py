@@ -20,6 +20,7 @@ from test_fencing import (
 from test_joining import SetupMachines
 
 
+@pytest.mark.slow
 @pytest.mark.netns
 def test_failover_with_redfish_fencing(use_cluster):
     """The owner crashes with its power on. It is powered off once, its group fails over, and it is

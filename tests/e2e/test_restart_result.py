@@ -33,6 +33,7 @@ def frozen_unit_age(c, node):
     c.run(node, f'mv {TOOL}.real {TOOL}')
 
 
+@pytest.mark.slow
 def test_restart_reports_a_unit_that_exits(use_cluster):
     c = use_cluster(Services(nodes=3)).up()
     c.install_unit()

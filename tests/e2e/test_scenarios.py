@@ -139,6 +139,7 @@ def test_minority_stops_its_groups(cluster):
     report(f'service back {(w.now() - start) / 1000:.0f} ms after a second node booted')
 
 
+@pytest.mark.slow
 def test_one_way_cut_causes_one_view_change(cluster):
     c = cluster
     owner = c.wait_stable()
@@ -376,6 +377,7 @@ stop = [ "{d}/app", "stop" ];
     report(f'outage {outage:.0f} ms, environment and order right, IPv6 answers')
 
 
+@pytest.mark.slow
 def test_failing_exec(use_cluster):
     groups = '''( {{ name = "web"; nodes = [ "n1", "n2", "n3" ]; accept_split_brain_risk = true; \
 resources = (
@@ -584,6 +586,7 @@ def test_witness_never_runs_groups(use_cluster):
     report(f'outage {outage:.0f} ms with two servers and a witness')
 
 
+@pytest.mark.slow
 def test_survivors_keep_events(cluster):
     """The surviving nodes keep the events of the dead node."""
     c = cluster

@@ -53,6 +53,7 @@ def c(use_cluster):
     return use_cluster(Hosts(3)).up().create_cluster(CLUSTER)
 
 
+@pytest.mark.slow
 def test_service_as_a_package_leaves_it(c):
     """Field cases app-1, app-3 and app-6."""
     c.install_unit(f'ExecStart={SERVER} 8080\nStateDirectory=shop\n[Install]\nAlias=www.service')

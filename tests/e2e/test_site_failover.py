@@ -355,6 +355,7 @@ def try_promote(site, node):
     return result.returncode == 0
 
 
+@pytest.mark.slow
 def test_site_switch(use_cluster):
     """Each site is promoted gracefully. Then both request a site switchover at the same time, and
     exactly one succeeds.

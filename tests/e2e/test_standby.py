@@ -56,6 +56,7 @@ def c(use_cluster):
     return use_cluster(Standby(3)).up().create_cluster(config)
 
 
+@pytest.mark.slow
 def test_broken_standby_is_reported_and_repaired(c):
     """Field case app-8."""
     c.add_service()
@@ -274,6 +275,7 @@ def test_sync_copies_selinux_labels(c):
     c.run('n2', loop.format('assert os.getxattr(path, name, follow_symlinks=False) == label, path'))
 
 
+@pytest.mark.slow
 def test_standby_without_ipv6(use_cluster):
     """Field case app-9."""
     config = CLUSTER.replace('"10.0.0.99/24";', '"fd00::99/64"; interface = "eth0";')

@@ -47,6 +47,7 @@ class LongHistoryProxy:
         target.shutdown(socket.SHUT_WR)
 
 
+@pytest.mark.slow
 def test_timing_advice(use_cluster):
     """With one heartbeat per second, a detection time below 10 s is suggested."""
     c = use_cluster(Cluster(detection='10s', groups='()').up())

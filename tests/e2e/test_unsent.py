@@ -96,6 +96,7 @@ def test_stop_discards_unsent_data_but_not_that_of_a_bystander(c, service):
     c.wait_output(5002, str(SIZE))
 
 
+@pytest.mark.slow
 def test_stop_waits_for_a_slow_receiver(c):
     c.create()
     c.command('stop')

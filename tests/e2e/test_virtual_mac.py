@@ -277,6 +277,7 @@ def use_mac_elsewhere(c, mac, address):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     'address, other, destination',
     [

@@ -92,6 +92,7 @@ def test_violation_alone_fails_a_test(tmp_path, code):
     assert log.startswith('FAILED tests/rest/test_sample.py') and 'SafetyViolation' in log
 
 
+@pytest.mark.slow
 def test_failure_log_has_the_logs_of_the_nodes(tmp_path):
     code = f'c = request.getfixturevalue("use_cluster")(lib.Cluster()); {CLAIM}{TIMEOUT}'
     run_sample(tmp_path, 'e2e', code)
@@ -99,6 +100,7 @@ def test_failure_log_has_the_logs_of_the_nodes(tmp_path):
     assert 'got no CPU time' in teardown
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('excuse, status', [(PAUSE, 0), ('', 1)], ids=['measured', 'logged'])
 def test_daemon_cannot_excuse_a_failure(tmp_path, excuse, status):
     code = f'c = request.getfixturevalue("use_cluster")(lib.Cluster()); {CLAIM}{excuse}{TIMEOUT}'
@@ -122,11 +124,13 @@ def test_pause_is_compared_with_the_timers_of_the_test(tmp_path, code, status):
     assert (tmp_path / 'runs-0').read_text() == ('x' if status else 'xx')
 
 
+@pytest.mark.slow
 def test_timers_of_an_earlier_test_do_not_count(tmp_path):
     code = 'read_status([50, 300][number]); pause(100); assert number == 0'
     assert '1 passed, 1 failed' in run_sample(tmp_path, 'e2e', code, count=2).stdout
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     'directory, failure, count, runs, repeated, accepted',
     [
@@ -219,6 +223,7 @@ def started_stages(result):
     return re.findall(r'^== run_stage (\S+)$', result.stdout, re.M)
 
 
+@pytest.mark.slow
 def test_nightly_continues_and_lists_all_failures(tmp_path, nightly):
     result = nightly('--all')
     summary = result.stdout.partition('stages passed')[2]
@@ -244,6 +249,7 @@ def test_nightly_has_every_soak_test_without_virtual_machines():
     assert {name for name in list_stages() if name.startswith('soak-')} == expected
 
 
+@pytest.mark.slow
 def test_nightly_adds_the_stages_for_recent_changes_that_fit(tmp_path, nightly):
     usual = started_stages(nightly())
     commit(tmp_path, 'tests/model/a.pml', 'tests/e2e/test_new.py')
@@ -269,6 +275,7 @@ def test_nightly_ends_a_stage_at_its_limit(nightly):
     assert result.returncode == 1 and result.stdout.endswith('FAILED to finish within 1 s\n')
 
 
+@pytest.mark.slow
 def test_nightly_ends_with_the_night_and_fails_the_stages_that_it_missed(nightly):
     result = nightly(HANG='9999', NIGHT_LIMIT_S='2')
     assert result.returncode == 1 and '== 0 of ' in result.stdout

@@ -129,6 +129,7 @@ def test_invalid_file_is_rejected(data, text, line):
     assert refusal.value.line == line
 
 
+@pytest.mark.slow
 def test_exit_status(tmp_path):
     def run(file, output=None):
         return subprocess.run(

@@ -132,6 +132,7 @@ def set_planned_grace(r, duration):
     r.cli('server1', 'config', 'apply', f.name, '--yes')
 
 
+@pytest.mark.slow
 def test_alerts_fire_only_for_real_faults(r, promtool):
     """Planned work fires no alert until its grace period ends. An isolated node and the loss of
     quorum fire the matching alerts.

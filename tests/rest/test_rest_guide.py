@@ -302,6 +302,7 @@ def has_values(r, path, values):
     return True
 
 
+@pytest.mark.slow
 def test_guide_operations(r):
     """Runs all examples of operations, and waits for each to take effect."""
     r.script(f'{r.dir}/scripts/script.bat', f'readlink /proc/self/ns/net >{r.dir}/script.bat-ran\n')

@@ -27,6 +27,7 @@ pytestmark = pytest.mark.root
 PROMTOOL = '/usr/local/lib/holdfast-test/promtool'
 
 
+@pytest.mark.slow
 def test_reload_loses_no_request(r):
     """A reload under continuous load loses no request, and an invalid file changes nothing."""
     with r.gateway(operate_groups=['holdfast', 'admims']) as g, ThreadPoolExecutor(2) as pool:

@@ -601,6 +601,7 @@ def measure_open_pages_cost(r):
     return f'{OPEN_PAGES} open pages cost the agent {with_pages - without:.2%} of a processor'
 
 
+@pytest.mark.slow
 def test_web_ui(r):
     """Runs all checks of the web UI. They share one browser, because it starts slowly."""
     modules = [

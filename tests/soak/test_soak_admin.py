@@ -329,26 +329,31 @@ def test_every_key_is_changed_or_excluded():
     assert set(re.findall(r'KEY\("(\w+)"', source)) <= names, 'run make compat-snapshot'
 
 
+@pytest.mark.slow
 def test_every_action_occurs(dry_runs):
     taken = {step.action for _, steps in dry_runs for step in steps}
     assert set(ACTIONS) - taken == {'stay-idle'}  # Only --replay runs that one.
 
 
+@pytest.mark.slow
 def test_a_run_ends_with_everything_undone(dry_runs):
     for session, _ in dry_runs:
         assert not (session.notes.settings or session.notes.outage or session.edit)
 
 
+@pytest.mark.slow
 def test_a_fault_is_repeated_after_its_repair(dry_runs):
     for _, steps in dry_runs:
         faults = [step for step in steps if ACTIONS[step.action].kind == 'fault']
         assert faults[0::2][: len(faults) // 2] == faults[1::2]
 
 
+@pytest.mark.slow
 def test_the_seed_determines_the_steps(dry_runs):
     assert run_dry(0)[1] == dry_runs[0][1] != dry_runs[5][1]
 
 
+@pytest.mark.slow
 def test_printed_steps_can_be_replayed(dry_runs):
     assert all(Step.parse(str(step)) == step for _, steps in dry_runs for step in steps)
 
