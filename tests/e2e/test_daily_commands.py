@@ -101,9 +101,7 @@ def test_maintenance_mode_and_restart(c):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(
-    'target', ['group web', pytest.param('resource a', marks=pytest.mark.slow)]
-)
+@pytest.mark.parametrize('target', ['group web', 'resource a'])
 def test_restart_continues_without_its_client(c, target):
     kind, name = target.split()
     c.flag('slow-stop-a')
