@@ -701,12 +701,12 @@ def test_takeover_runs_minimal_commands(lab):
     b.start('standalone=true')
     b.wait(promoted=1)
     # The watch process polls the pool and the snapshots periodically, independently of the start.
-    periodic = {'lvmconfig', 'lv_size,data_percent', 'origin=hf-7'}
-    commands = [
-        command
-        for command in b.node.log[before:]
-        if command[0] != 'helper' and not periodic & set(command)
-    ]
+    # Each poll queries the pool and then the replica, so a further query would be the start's.
+    log = b.node.log[before:]
+    pool, replica = 'lv_size,data_percent', 'lv_size,lv_tags'
+    assert sum(replica in c for c in log) <= sum(pool in c for c in log), f'it took {log}'
+    periodic = {'lvmconfig', pool, replica, 'origin=hf-7'}
+    commands = [c for c in log if c[0] != 'helper' and not periodic & set(c)]
     assert [c[1] for c in commands] == ['disconnect', 'primary', 'create'], f'it took {commands}'
     assert '--noudevsync' in commands[-1], 'it waits for udev'
 
