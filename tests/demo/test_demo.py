@@ -177,14 +177,15 @@ def check_stop(visitor, interrupt=False):
     )
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     'options, mode',
     [
-        pytest.param(['--loopback'], 'loopback', id='loopback', marks=pytest.mark.slow),
+        pytest.param(['--loopback'], 'loopback', id='loopback'),
         pytest.param(
             ['--no-containers'], 'network namespaces', id='namespaces', marks=pytest.mark.netns
         ),
-        pytest.param([], 'containers', id='containers', marks=[pytest.mark.root, pytest.mark.slow]),
+        pytest.param([], 'containers', id='containers', marks=pytest.mark.root),
     ],
 )
 def test_demo(options, mode):

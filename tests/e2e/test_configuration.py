@@ -779,6 +779,7 @@ def test_vote_change_requires_stopped_cluster(use_cluster):
     check(r.returncode == 75, 'not while an agent runs')
 
 
+@pytest.mark.slow
 @pytest.mark.root
 def test_daemon_starts_with_pending_interface(use_cluster):
     """The daemon loads its pending configuration (C5) before it knows any interface."""

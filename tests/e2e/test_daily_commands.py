@@ -206,6 +206,7 @@ def test_failed_start_names_program_and_its_log(c, name, headline, code):
     )
 
 
+@pytest.mark.slow
 def test_config_edit(c):
     def edit(editor):
         return run(c, 'n1', 'config', 'edit', '--yes', VISUAL=editor, TMPDIR=c.dir)

@@ -333,6 +333,7 @@ class SlowToStop(ReservedDiskCluster):
         return [line for line in lines if line.startswith(action + ' ')]
 
 
+@pytest.mark.slow
 def test_incomplete_stop(use_cluster):
     """Tests stops that do not complete. Until a node has released the disk, the cluster must assume
     that the node can still write to it (docs/disk-stop.md)."""

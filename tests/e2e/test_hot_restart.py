@@ -407,6 +407,7 @@ def test_unmappable_state_is_not_resumed(use_cluster):
     check_cold_start(c, w, owner, reason)
 
 
+@pytest.mark.slow
 def test_other_state_version(use_cluster):
     """A saved state with a different STATE_VERSION is never resumed, even if its fields are the
     same."""

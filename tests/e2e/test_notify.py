@@ -149,6 +149,7 @@ def test_incident_is_notified_once(use_cluster):
     report(f'3 nodes, 2 messages by {sender}')
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('fault', ['program fails', 'notifier is not running'])
 def test_another_node_sends_the_alert(use_cluster, fault):
     """An alert is still sent if the coordinator cannot send it and the only other node has a full

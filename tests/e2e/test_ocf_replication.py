@@ -818,6 +818,7 @@ class CustomAgent(DatabaseMixin, Cluster):
         return primary, standby
 
 
+@pytest.mark.slow
 def test_unverified_clone_and_hanging_demotion(use_cluster):
     c = use_cluster(CustomAgent(witnesses=[WITNESS], detection='1s'))
     c.prepare('stop_timeout = "12s";')
@@ -955,6 +956,7 @@ def test_failing_check_in_maintenance_prevents_failover(use_cluster):
     c.serving(WITNESS, [primary])
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize('checked', [True, False])
 def test_restored_clone_waits_for_choice_of_primary(use_cluster, checked):
     """Nothing is promoted after a restore (BK8), and failovers work again after the choice."""

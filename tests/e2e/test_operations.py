@@ -163,6 +163,7 @@ def one_group(c):
     )
 
 
+@pytest.mark.slow
 def test_resource_commands_follow_dependencies(use_cluster):
     """Stopping a resource stops its dependents, and starting one starts its dependencies. The
     pending and failed states are reported.

@@ -17,6 +17,7 @@ def abort_daemon(c, node):
     c.agents[node].wait()
 
 
+@pytest.mark.slow
 def test_crash_of_a_restarted_daemon_fails(cluster):
     cluster.expect_crash(cluster.daemon_pid('n1'))
     abort_daemon(cluster, 'n1')
@@ -29,6 +30,7 @@ def test_crash_of_a_restarted_daemon_fails(cluster):
     assert not cluster.leftovers() and not os.path.exists(cluster.dir)
 
 
+@pytest.mark.slow
 @pytest.mark.root
 def test_unlogged_crash_of_a_helper_during_teardown_fails(cluster):
     cluster.wait_stable()

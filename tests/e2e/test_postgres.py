@@ -127,6 +127,7 @@ def test_postgres_create_and_switchover(use_cluster):
     )
 
 
+@pytest.mark.slow
 def test_postgres_stale_replica_waits(use_cluster):
     """The primary loses power and returns as a standby.
 

@@ -27,6 +27,7 @@ def lock_holders(c, node):
     return [s['name'] for s in c.status(node)['nodes'] if s['reboot_lock']]
 
 
+@pytest.mark.slow
 def test_reboot_lock(use_cluster):
     """All nodes request the lock at once and get it in turn. Then one node does not return."""
     c = use_cluster(

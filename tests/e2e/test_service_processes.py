@@ -181,6 +181,7 @@ def test_notify_program_sees_each_change(use_cluster):
     check(told(c, 'n1')[-1][1] == 'no-quorum', told(c, 'n1'))
 
 
+@pytest.mark.slow
 def test_last_notification_is_delivered(use_cluster):
     """The daemon is stopped while its notify program is still busy with an earlier change."""
 

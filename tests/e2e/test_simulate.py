@@ -109,6 +109,7 @@ def check_both_clusters(orders, seed):
         return n + check_random_commands(c, orders, seed)
 
 
+@pytest.mark.slow
 def test_predictions_match_commands():
     """Each command leads to the predicted placement, both with three nodes and with two nodes and
     an arbiter.

@@ -405,6 +405,7 @@ def test_site_switch(use_cluster):
     )
 
 
+@pytest.mark.slow
 def test_isolated_site_fails_over(use_cluster):
     """The active site is isolated, and the other site takes over automatically."""
     w = use_cluster(

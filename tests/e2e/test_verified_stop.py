@@ -404,6 +404,7 @@ class SystemdNode(Cluster):
             os.rmdir(directory)
 
 
+@pytest.mark.slow
 def test_under_systemd(use_cluster):
     """Tests processes that escape to login sessions, units with packet sockets (field cases ocf-1
     and net-1), and a unit that leaves a process behind.

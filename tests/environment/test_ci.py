@@ -78,6 +78,7 @@ def run_sample(tmp_path, directory, failure, count=1, runs=1):
     return run(tmp_path, sys.executable, '-m', 'pytest', '--junitxml=report', PYTHONPATH=MODULES)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     'code',
     [
@@ -109,6 +110,7 @@ def test_daemon_cannot_excuse_a_failure(tmp_path, excuse, status):
     assert 'waited 60 s for: a group' in log and 'got no CPU time' in log
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     'code, status',
     [

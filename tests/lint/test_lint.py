@@ -155,6 +155,7 @@ def test_impure_call_and_cycle(repository):
     assert 'agent/core/clock.c: calls time' in output and '4 files call each other' in output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     'directory, allowed',
     [

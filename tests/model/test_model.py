@@ -238,10 +238,10 @@ MUTANTS = {
     'p_restart_vouches': 'RESTARTS=1',
 }
 
-# No change of the C code can affect a model, so `make check` only tries the machinery on the models
-# of the lease and of replicated data. The nightly run checks all after a change in this directory.
-QUICK_CONFIGURATIONS = ('pair', 'd_two')
-QUICK_MUTANTS = ('no_wait', 'v_freeze')
+# No change of the C code can affect a model, so `make check` only tries the machinery on the model
+# of the lease. The nightly run checks all models after a change in this directory.
+QUICK_CONFIGURATIONS = ('pair',)
+QUICK_MUTANTS = ('no_wait',)
 
 # The searches that run long enough to benefit from an optimized build and a large hash table. The
 # size of the table affects only the speed, because colliding states are chained.

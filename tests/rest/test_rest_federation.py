@@ -65,6 +65,7 @@ def expect_health_check_status(gateway, status):
         check(reply.status == status, f'{request}: {reply}')
 
 
+@pytest.mark.slow
 def test_federation_examples_and_health_checks(r):
     rig.lib.sh('ip', '-n', r.ns('server1'), 'addr', 'add', f'{ADDRESS}/32', 'dev', 'lo')
     rig.lib.sh('ip', '-n', r.ns('c'), 'route', 'add', ADDRESS, 'via', r.address('server1', 0))

@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
+# pytest, all cases: compute
 # A dead or hung disk below a replicated volume (docs/design/volumes.md, U15a to U15c).
 use bpf_cluster
 use volumes

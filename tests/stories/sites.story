@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
+# pytest, all cases: compute
 # Two sites A and B, of which one is active, with or without a shared record in etcd
 # (docs/design/sites.md). The fixture checks continuously that the two sites never serve at the same
 # time. No scenario may leave both sites passive permanently.

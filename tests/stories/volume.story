@@ -1,4 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
+# pytest, all cases: compute
 # A replicated volume (docs/design/volumes.md): which node gets it, when writes continue without the other
 # replica, and how stale data is handled.
 use volumes

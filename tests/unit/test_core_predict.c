@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: compute */
 /*
  * Compares core_predict() and the engine of `holdfast simulate` with real power cuts and clean
  * stops, in clusters with random constraints, tie-breakers and earlier faults.

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: compute */
 /*
  * Tests that everything that is encoded for the wire decodes to the same values, in any number of
  * fragments.

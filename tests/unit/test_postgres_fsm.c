@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: compute */
 /*
  * Tests the state machine of the PostgreSQL supervisor. The diagram in docs/design/postgres.md is
  * generated from its table, and a test fails if the diagram is out of date. To regenerate it, run:

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
+/* pytest, all cases: compute */
 /*
  * Tests the commit rules of a primary (U21, U22, U33) against a model in which the server, its
  * standbys, the supervisor and the cluster act in random order.
