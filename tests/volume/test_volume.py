@@ -702,11 +702,12 @@ def test_takeover_runs_minimal_commands(lab):
     b.wait(promoted=1)
     # The watch process polls the pool and the snapshots periodically, independently of the start.
     # Each poll queries the pool and then the replica, so a further query would be the start's.
-    log = b.node.log[before:]
+    log = list(b.node.log)
+    polls = log[max(i for i in range(before) if 'origin=hf-7' in log[i]) :]
     pool, replica = 'lv_size,data_percent', 'lv_size,lv_tags'
-    assert sum(replica in c for c in log) <= sum(pool in c for c in log), f'it took {log}'
+    assert sum(replica in c for c in polls) <= sum(pool in c for c in polls), f'it took {polls}'
     periodic = {'lvmconfig', pool, replica, 'origin=hf-7'}
-    commands = [c for c in log if c[0] != 'helper' and not periodic & set(c)]
+    commands = [c for c in log[before:] if c[0] != 'helper' and not periodic & set(c)]
     assert [c[1] for c in commands] == ['disconnect', 'primary', 'create'], f'it took {commands}'
     assert '--noudevsync' in commands[-1], 'it waits for udev'
 
