@@ -493,6 +493,11 @@ TEST(damage_of_state_is_noticed)
 	state_encode_slot(&s, 2, file + STATE_SLOT_BYTES);
 	assert_int_equal(state_file_load(&sim->io, &s, NULL, error), -EBADMSG);
 	assert_has(error, "generation 8 is lost");
+	/* The loss of a single generation is noticed too. */
+	sample_state(7, &s);
+	state_encode_slot(&s, 6, file + STATE_SLOT_BYTES);
+	assert_int_equal(state_file_load(&sim->io, &s, NULL, error), -EBADMSG);
+	assert_has(error, "generation 8 is lost");
 	/* Two different states have the same generation. */
 	sample_state(4, &s);
 	state_encode_slot(&s, 3, file);
