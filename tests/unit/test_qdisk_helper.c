@@ -234,6 +234,32 @@ TEST(state_reaches_other_node, setup, teardown)
 	}
 }
 
+/* A cache would hide the other nodes' heartbeats, or lose this node's claim in a power cut. */
+TEST(io_bypasses_all_caches, setup, teardown)
+{
+	static struct qdisk_device disk;
+	struct fixture *r = *state;
+	int flags;
+
+	disk.device = r->path;
+	assert_int_equal(qdisk_open(&disk, O_RDWR), 0);
+	flags = fcntl(disk.fd, F_GETFL);
+	qdisk_close(&disk);
+	assert_int_equal(flags & (O_DIRECT | O_DSYNC), O_DIRECT | O_DSYNC);
+}
+
+/* A failed write of the previous helper may still be in the disk's cache. */
+TEST(disk_is_flushed_when_it_is_opened, setup, teardown)
+{
+	struct fixture *r = *state;
+	struct qdisk_reply reply;
+
+	r->disk->fail_at[0] = 1;
+	start_helper(r, 0);
+	assert_int_equal(run_cycle(r, 0, &read_only_task, &reply), -EIO);
+	assert_non_null(strstr(reply.text, "cannot write to"));
+}
+
 /* ---- the k-th call fails, for every k ---- */
 
 static struct qdisk_newest newest_record_on_disk(const struct fixture *r,
@@ -383,6 +409,21 @@ TEST(corrupt_slot_falls_back_to_older, setup, teardown)
 	assert_int_equal(run_cycle(r, 0, &one, &reply), 0); /* This repairs the slot. */
 	assert_int_equal(run_cycle(r, 1, &read_only_task, &reply), 0);
 	assert_beat(reply.heartbeats[0], one.heartbeat);
+}
+
+/* A node must not continue without knowing the other node's decisions (B12). */
+TEST(damaged_state_of_a_peer_fails_the_cycle, setup, teardown)
+{
+	const struct qdisk_task read_states = {.read_records = true, .pill_target = NODE_NONE};
+	struct fixture *r = *state;
+	struct qdisk_reply reply;
+
+	for (unsigned int bank = 0; bank < 2; bank++)
+		memset(r->disk->data + qdisk_bank_offset(QDISK_KIND_STATE, 0, bank), 'x',
+		       QDISK_BLOCK);
+	start_helper(r, 1);
+	assert_int_equal(run_cycle(r, 1, &read_states, &reply), -EBADMSG);
+	assert_non_null(strstr(reply.text, "the state of node 1"));
 }
 
 /* ---- stale contents (B3b) ---- */
