@@ -3,7 +3,10 @@
  * Tests when the daemon feeds its watchdog (W1 to W5), using a simulated device that tracks when it
  * would have reset the machine.
  */
+#include "agent/daemon/fence/watchdog.h"
 #include "agent/daemon/fence/watchdog_policy.h"
+#include "lib/util/clock.h"
+#include "tests/unit/fake.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>
@@ -617,4 +620,115 @@ TEST(finds_holder_by_device_number)
 	assert_string_equal(holder, expected);
 	close(fd);
 	unlink(path);
+}
+
+/* ---- the daemon's module, which connects the policy to the core and the configuration ---- */
+
+static struct core_self_info self;
+static struct config config;
+static struct daemon_watchdog module;
+
+__typeof__(watchdog_open) __real_watchdog_open;
+
+FAKE(int, watchdog_open)
+(const struct watchdog_io *, const char *path, struct watchdog_times times, struct watchdog *ret,
+ char error[WATCHDOG_ERRMSG_SIZE])
+{
+	return __real_watchdog_open(&io, path, times, ret, error);
+}
+
+FAKE(ha_time, clock_boottime)(void)
+{
+	return now;
+}
+
+FAKE(void, core_get_self_info)(const struct core *, ha_time, struct core_self_info *ret)
+{
+	*ret = self;
+}
+
+FAKE(bool, config_group_needs_watchdog)(const struct config *, uint16_t)
+{
+	return true;
+}
+
+FAKE(bool, config_waits_for_watchdogs)(const struct config *)
+{
+	return true;
+}
+
+static void ignore_event(struct daemon_context *, const struct event *)
+{
+}
+
+static void ignore_warning(struct daemon_context *, const char *, ...)
+{
+}
+
+/* A group runs on this node, and needs the watchdog. */
+static int setup_module(void **state)
+{
+	static struct daemon_context host = {
+		.config = &config, .log_event = ignore_event, .warn = ignore_warning};
+	static char path[] = "/dev/null";
+
+	config = (struct config){.n_groups = 1,
+				 .groups = {{.name = "db"}},
+				 .watchdog = {.device = path, .timeout_us = 4 * SECOND},
+				 .timing.lease_margin_us = 10 * SECOND};
+	self = (struct core_self_info){0};
+	module = (struct daemon_watchdog){.ctx = &host};
+	return notify_new(&module.notify) ?: setup(state);
+}
+
+static int teardown_module(void **)
+{
+	watchdog_shutdown(&module, false);
+	module.notify = notify_free(module.notify);
+	return 0;
+}
+
+TEST(daemon_does_not_start_without_a_required_watchdog, setup_module, teardown_module)
+{
+	device.open_error = ENODEV;
+	assert_int_equal(watchdog_start(&module), -ENODEV);
+}
+
+/* The other nodes wait only for the lease margin before they take over (W3). */
+TEST(timeout_must_fit_into_half_the_lease_margin, setup_module, teardown_module)
+{
+	device.step_s = 6;
+	assert_true(watchdog_start(&module) < 0);
+	device = (struct device){.step_s = 5};
+	assert_int_equal(watchdog_start(&module), 0);
+}
+
+TEST(daemon_feeds_only_while_the_core_has_a_lease, setup_module, teardown_module)
+{
+	assert_int_equal(watchdog_start(&module), 0);
+	self.lease_valid = true;
+	self.may_run_until = ha_time_add(now, 2 * SECOND);
+	advance_clock(SECOND);
+	watchdog_feed_if_allowed(&module, true);
+	assert_int_equal(device.fed_us, now.us);
+	advance_clock(SECOND);
+	watchdog_feed_if_allowed(&module, true);
+	self.lease_valid = false;
+	self.may_run_until = HA_TIME_NEVER;
+	watchdog_feed_if_allowed(&module, true);
+	assert_int_equal(device.fed_us, now.us - SECOND);
+}
+
+/* A group that has failed to stop may still be running when the daemon exits (W4). */
+TEST(only_a_graceful_exit_without_groups_disarms, setup_module, teardown_module)
+{
+	for (unsigned int i = 0; i < 4; i++) {
+		bool graceful = i & 1;
+
+		device = (struct device){0};
+		self.holds_nothing = i & 2;
+		assert_int_equal(watchdog_start(&module), 0);
+		watchdog_shutdown(&module, graceful);
+		assert_int_equal(device.running, !(graceful && self.holds_nothing));
+	}
 }
