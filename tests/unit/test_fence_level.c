@@ -300,6 +300,26 @@ LEVEL_TEST(builtin_agent_confirms_itself)
 	assert_action_fails(w, FENCE_OP_OFF, "d1: still on after the power-off command");
 }
 
+/* A vCenter that ignores the filter lists a suspended guest as powered off too (X26). */
+LEVEL_TEST(failed_query_does_not_rule_out_a_suspended_guest)
+{
+	static const char script[] = "#!/bin/sh\n"
+				     "cd \"${0%/*}\" || exit 1\n"
+				     "if [ \"$1\" = -o ]; then cat metadata; exit 0; fi\n"
+				     "case $(cat) in\n"
+				     "*states=POWERED_OFF*) echo guest,;;\n"
+				     "*states=SUSPENDED*) test -e answers;;\n"
+				     "*action=status*) echo 'Status: OFF'; exit 2;;\n"
+				     "esac\n";
+
+	scratch_write("fence_vmware_rest", script, 0700);
+	w->agent = in_scratch("fence_vmware_rest");
+	add_device(w, "ok", "guest");
+	assert_action_fails(w, FENCE_OP_OFF, "may only be suspended");
+	scratch_write("answers", "", 0600);
+	assert_off_confirmed(w);
+}
+
 /* The node counts as off only if both devices of the fence level are off. */
 LEVEL_TEST(all_devices_must_be_off)
 {
