@@ -126,6 +126,24 @@ TEST(promotion_eligibility)
 	assert_int_equal(ocf_check_promotability(s, "a"), UNPROMOTABLE_RESTORED);
 }
 
+/* The primary has written after an outdated record, so reaching its position proves nothing. */
+TEST(outdated_record_does_not_verify_a_replica)
+{
+	_cleanup_json_ json_t *status = make_status("ab", "b", 5), *v = attrs_new();
+	const struct ocf_context *s = &(struct ocf_context){"db", status, v};
+	struct position_record record;
+
+	(void)json_object_set_new(status, "checked", json_true());
+	attrs_set(v, PERMANENT_ATTR("b", ATTR_UP), "1", 5);
+	attrs_set(v, TRANSIENT_ATTR("b", "master-db"), "100", 5);
+	attrs_set(v, TRANSIENT_ATTR("b", ATTR_POSITION), "position=x:10", 5);
+	ocf_set_position_record(v, "a", false, "position=x:10", 5);
+	assert_int_equal(ocf_check_promotability(s, "b"), PROMOTABLE);
+	assert_true(ocf_get_position_record(s, &record));
+	ocf_set_outdated_record(v, &record, 5);
+	assert_int_equal(ocf_check_promotability(s, "b"), UNPROMOTABLE_POSITION);
+}
+
 /*
  * Checks how the command line of an attribute tool is parsed. `expected` has the form "VERB
  * LIFETIME NODE NAME VALUE", with "-" for an absent field.
