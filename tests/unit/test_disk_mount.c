@@ -112,6 +112,20 @@ TEST(mount_and_unmount_are_idempotent, setup, teardown)
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 }
 
+/* A holder that no mount table shows, such as a detached file system, can still write (E13). */
+TEST(busy_device_does_not_count_as_stopped, setup, teardown)
+{
+	struct fixture *f = *state;
+	int fd = open(f->device, O_RDONLY | O_EXCL | O_CLOEXEC);
+
+	assert_true(fd >= 0);
+	f->spec.was_in_use = true;
+	assert_int_equal(mount_probe(&f->spec, f->errmsg), MOUNT_IN_USE);
+	assert_int_equal(stop_mount(f), MOUNT_FAILED);
+	assert_non_null(strstr(f->errmsg, "is still in use by others"));
+	close(fd);
+}
+
 TEST(mount_of_a_user_is_not_taken_for_the_disk, setup, teardown)
 {
 	struct fixture *f = *state;
@@ -450,6 +464,7 @@ TEST(stop_removes_nested_mounts, setup, teardown)
 TEST(filesystem_errors_are_detected, setup, teardown)
 {
 	struct fixture *f = *state;
+	char path[512];
 
 	assert_false(ext_needs_fsck(f->device));
 	assert_int_equal(start_mount(f), MOUNT_DONE);
@@ -459,11 +474,32 @@ TEST(filesystem_errors_are_detected, setup, teardown)
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 	must_run(f, "tune2fs -O ^mmp $L >&- && debugfs -w -R 'ssv state 3' $L 2>&-");
 	assert_true(ext_needs_fsck(f->device));
+	/* Exit status 4 means that fsck has left errors uncorrected. */
+	must_run(f, "printf '#!/bin/sh\\nexit 4\\n' >fsck.ext4; chmod +x fsck.ext4");
+	snprintf(path, sizeof path, "%s:%s", f->directory, getenv("PATH"));
+	assert_int_equal(setenv("PATH", path, 1), 0);
+	assert_int_equal(start_mount(f), MOUNT_FAILED);
+	assert_non_null(strstr(f->errmsg, "needs a manual check"));
+	must_run(f, "rm fsck.ext4");
 	assert_int_equal(start_mount(f), MOUNT_DONE);
 	assert_false(ext_needs_fsck(f->device));
 	must_run(f, "mount -o remount,errors=remount-ro $M && "
 		    "echo test >/sys/fs/ext4/${L##*/}/trigger_fs_error");
 	assert_int_equal(probe_mount(f), MOUNT_GONE);
+}
+
+/* The invalid option makes the mount fail before the kernel waits for the previous owner. */
+static void check_start_keeps_mmp(struct fixture *f, const char *device)
+{
+	struct mount_spec spec = f->spec;
+
+	spec.device = device;
+	spec.options = "no-such-option";
+	spec.check = false;
+	assert_int_equal(mount_start(&spec, f->errmsg), MOUNT_FAILED);
+	assert_non_null(strstr(f->errmsg, "cannot mount it"));
+	assert_int_equal(unlink(spec.record_path), 0);
+	assert_int_equal(ext_clear_mmp_if_safe(device, ""), -EBUSY);
 }
 
 /*
@@ -482,6 +518,7 @@ TEST(mmp_released_only_for_dead_node, setup, teardown)
 	/* The file system was unmounted cleanly. */
 	assert_int_equal(ext_clear_mmp_if_safe(f->device, ""), 0);
 	assert_int_equal(ext_clear_mmp_if_safe(dead, ""), -EBUSY);
+	check_start_keeps_mmp(f, dead);
 	snprintf(off, sizeof off, "%s1,x%s", host, host);
 	assert_int_equal(ext_clear_mmp_if_safe(dead, off), -EBUSY);
 	snprintf(off, sizeof off, "another,%s", host);
@@ -766,6 +803,10 @@ TEST(logical_volume_activation, setup, teardown)
 	must_run(f, "touch volume.on-volume");
 	assert_int_equal(start_mount(f), MOUNT_DONE);
 	must_run(f, "touch volume.lost"); /* The disk is lost, so LVM no longer knows the volume. */
+	must_run(f, "cp -p dmsetup working; printf '#!/bin/sh\\nexit 1\\n' >dmsetup");
+	assert_int_equal(stop_mount(f), MOUNT_FAILED);
+	assert_string_equal(f->errmsg, "cannot deactivate the logical volume");
+	must_run(f, "mv working dmsetup");
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 	assert_int_equal(access(volume, F_OK), -1);
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
