@@ -19,7 +19,7 @@ static const struct proc_result inconclusive[] = {
 };
 static const struct proc_result success = {.outcome = PROC_EXITED};
 
-/* Returns the result of an operation whose driver has reported `result`, after the job of `stage`. */
+/* Returns the driver's `result` as the verification job of `stage` has changed it. */
 static uint8_t finish_stage(enum verify_stage stage, uint8_t result, const struct proc_result *end)
 {
 	static struct config config = {.n_resources = 1,
