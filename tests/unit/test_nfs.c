@@ -5,6 +5,7 @@
 #include "lib/config/resource/nfs_export.h"
 #include "lib/util/address.h"
 #include "tests/unit/as_root.h"
+#include "tests/unit/fake.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>
@@ -125,6 +126,33 @@ TEST(scope_is_created_once, create_directory, remove_directory)
 	assert_int_equal(run_in_directory("echo old-server >scope"), 0);
 	assert_int_equal(nfs_state_prepare(directory, second), 0);
 	assert_string_equal(second, "old-server");
+}
+
+/* S_IFREG or S_IFDIR: syncing a file of this type fails. 0: every sync succeeds. */
+static mode_t failing_type;
+
+FAKE(int, fsync)(int fd)
+{
+	struct stat st;
+
+	assert_int_equal(fstat(fd, &st), 0);
+	errno = EIO;
+	return (st.st_mode & S_IFMT) == failing_type ? -1 : 0;
+}
+
+/* Clients cannot reclaim their locks from a server with another scope (NF2). */
+TEST(scope_is_synced_before_it_is_used, create_directory, remove_directory)
+{
+	char scope[NFS_SCOPE_SIZE];
+	int without_file, without_directory;
+
+	failing_type = S_IFREG;
+	without_file = nfs_state_prepare(directory, scope);
+	failing_type = S_IFDIR;
+	without_directory = nfs_state_prepare(directory, scope);
+	failing_type = 0;
+	assert_int_equal(without_file, -EIO);
+	assert_int_equal(without_directory, -EIO);
 }
 
 TEST(records_survive_restarts_until_they_are_forgotten, create_directory, remove_directory)

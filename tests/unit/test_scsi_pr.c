@@ -156,6 +156,18 @@ TEST(each_of_several_disks_must_succeed, setup)
 	}
 }
 
+/* The cluster has not assigned the new disk, so even a key with an older epoch stays (E34). */
+TEST(extension_preempts_no_other_node, setup)
+{
+	const struct scsi_pr_node n = act_as_node(0, 7);
+	const uint64_t other = scsi_pr_make_key("c", "n2", 3);
+
+	assert_int_equal(reserve_as(0, 7), SCSI_PR_OK);
+	target.key[1] = other;
+	assert_int_equal(scsi_pr_extend_to_disk(&disk, "null", &n, errmsg), SCSI_PR_TAKEN);
+	assert_int_equal(target.key[1], other);
+}
+
 /* An unreachable disk proves neither that the reservation is gone nor that a node is fenced. */
 TEST(unreachable_disk_proves_nothing, setup)
 {
