@@ -6,6 +6,8 @@
  */
 #include <stdarg.h>
 
+#include "lib/util/file.h"
+#include "tests/unit/fake.h"
 #include "tests/unit/rest_fixture.h"
 #include "tests/unit/test.h"
 
@@ -95,4 +97,73 @@ TEST(reader_cannot_change_volumes)
 			cases[i][0], strlen(cases[i][1]), cases[i][1]);
 		expect_reply(request, cases[i][2]);
 	}
+}
+
+/* ---- a compromised helper ---- */
+
+/*
+ * The server opens one connection to the helper for the headers of a request, and one for its body.
+ * These lines replace the answers of the real helper on the next connections.
+ */
+static char helper_lines[2][256];
+static size_t next_lines = 2;
+static int helper_fd = -1; /* The helper's end of the latest connection. */
+
+__typeof__(file_send_with_fds) __real_file_send_with_fds;
+
+FAKE(int, file_send_with_fds)(int fd, const void *data, size_t n, struct passed_fds fds)
+{
+	const char *lines;
+
+	if (next_lines == 2)
+		return __real_file_send_with_fds(fd, data, n, fds);
+	lines = helper_lines[next_lines++];
+	cleanup_closep(&helper_fd);
+	helper_fd = dup(fds.fd[0]);
+	return file_write_all(helper_fd, lines, strlen(lines));
+}
+
+/* Lets the helper ask for `right` and make `call`. Returns what the server tells the helper. */
+static const char *call_as_helper(const char *right, const char *call)
+{
+	static const char request[] =
+		"GET " BASE "ldevs HTTP/1.1\r\nHost: x\r\n" READER_LOGIN "\r\n";
+	static char told[65536];
+	int fd = connect_client();
+	bool answered;
+	size_t n = 0;
+	ssize_t got;
+	char first;
+
+	(void)snprintf(helper_lines[0], sizeof *helper_lines, "{\"right\":\"%s\"}\n", right);
+	(void)snprintf(helper_lines[1], sizeof *helper_lines,
+		       "%s\n{\"status\":200,\"type\":\"text/plain\"}\n", call);
+	next_lines = 0;
+	assert_int_equal(send(fd, request, strlen(request), MSG_NOSIGNAL), strlen(request));
+	do { /* Read meanwhile, because the server's many small writes fill the socket. */
+		run_until_idle();
+		answered = recv(fd, &first, 1, MSG_DONTWAIT) >= 0;
+		got = recv(helper_fd, told + n, sizeof told - 1 - n, MSG_DONTWAIT);
+		n += got > 0 ? (size_t)got : 0;
+	} while (!answered);
+	told[n] = '\0';
+	(void)close(fd);
+	expect_no_leftovers();
+	return told;
+}
+
+TEST(helper_gets_no_password_and_only_the_permissions_of_its_client)
+{
+	static const char query[] = "{\"call\":\"Explain\",\"parameters\":{}}",
+			  command[] =
+				  "{\"call\":\"VolumeDelete\",\"parameters\":{},\"order\":true}";
+	const char *told;
+
+	/* The server passes a connection only to a helper that it has started. */
+	expect_reply("GET " BASE "ldevs HTTP/1.1\r\nHost: x\r\n" LOGIN "\r\n", "HTTP/1.1 200 ");
+	told = call_as_helper("read", query);
+	assert_non_null(strstr(told, "accepted"));
+	assert_null(strstr(told, "Basic "));
+	assert_non_null(strstr(call_as_helper("read", command), "\"kind\":\"right\""));
+	assert_non_null(strstr(call_as_helper("none", query), "\"kind\":\"login\""));
 }

@@ -2,6 +2,7 @@
 /* Tests behaviour of the API server that depends on the order of events. */
 #include <stdarg.h>
 
+#include "lib/util/quote.h"
 #include "tests/unit/rest_fixture.h"
 #include "tests/unit/test.h"
 
@@ -255,6 +256,9 @@ TEST(requests_need_a_login_with_their_permission)
 		{"POST /api/v1/groups/web/stop", GUEST_LOGIN, " 403 "},
 		{"POST /api/v1/groups/web/stop", READER_LOGIN, " 403 "},
 		{"POST /api/v1/groups/web/stop", LOGIN, " 200 "},
+		{"POST /api/v1/groups/web/stop", LOGIN "Origin: http://x\r\n", " 200 "},
+		{"POST /api/v1/groups/web/stop", LOGIN "Origin: http://other\r\n", " 403 "},
+		{"GET /api/v1/cluster", LOGIN "Sec-Fetch-Site: cross-site\r\n", " 403 "},
 	};
 	char request[256];
 
@@ -270,6 +274,138 @@ TEST(requests_need_a_login_with_their_permission)
 		expect_no_leftovers();
 	}
 }
+
+/* ---- logins ---- */
+
+#define WRONG_LOGIN "Authorization: Basic dXNlcjp3cm9uZw==\r\n" /* the same user as in LOGIN */
+
+static const uint8_t token_key[TOKEN_KEY_SIZE] = "a key that the test knows";
+static struct rest_config saved_config;
+
+static void replace_authenticator(void)
+{
+	int r;
+
+	gateway_lock();
+	gateway.auth = auth_free(gateway.auth);
+	r = auth_new(&gateway, token_key, &gateway.auth);
+	gateway_unlock();
+	assert_true(r >= 0);
+}
+
+/* No cached login and no lockout expires during a test, and one wrong password locks a user out. */
+static int setup_logins(void **)
+{
+	struct rest_config *config = (struct rest_config *)gateway.config;
+
+	saved_config = *config;
+	config->login_cache_us = config->lockout_time_us = 3600 * USEC_PER_SEC;
+	config->lockout_failures = 1;
+	replace_authenticator();
+	return 0;
+}
+
+static int teardown_logins(void **)
+{
+	logins_wait = false;
+	expect_no_leftovers();
+	*(struct rest_config *)gateway.config = saved_config;
+	replace_authenticator();
+	return 0;
+}
+
+/* Returns the HTTP status. A password check, if the server asks for one, has the result `bits`. */
+static long get_with_login(const char *login, uint32_t bits)
+{
+	char request[2048];
+	struct login_request q;
+	int fd;
+
+	(void)snprintf(request, sizeof request, "GET /api/v1/cluster HTTP/1.1\r\nHost: x\r\n%s\r\n",
+		       login);
+	logins_wait = true;
+	fd = send_request(request);
+	while (!*receive_all(fd))
+		if (recv(privsep_fd, &q, sizeof q, MSG_DONTWAIT) == sizeof q) {
+			const struct login_reply a = {q.id, bits};
+
+			assert_int_equal(send(privsep_fd, &a, sizeof a, 0), sizeof a);
+		}
+	hang_up(fd);
+	return strtol(received + strlen("HTTP/1.1 "), NULL, 10);
+}
+
+/* The cache would otherwise let an attacker test passwords without any limit. */
+TEST(login_cache_admits_no_wrong_password_and_no_locked_user, setup_logins, teardown_logins)
+{
+	assert_int_equal(get_with_login(LOGIN, LOGIN_PASSWORD_OK | LOGIN_MAY_READ), 200);
+	assert_int_equal(get_with_login(LOGIN, 0), 200);
+	assert_int_equal(get_with_login(WRONG_LOGIN, 0), 401);
+	assert_int_equal(get_with_login(LOGIN, LOGIN_PASSWORD_OK | LOGIN_MAY_READ), 401);
+}
+
+static long get_with_token(uint64_t until_s)
+{
+	static const char text[] = "user:password";
+	char token[TOKEN_TEXT_SIZE], login[TOKEN_TEXT_SIZE + 32];
+
+	assert_int_equal(token_encrypt(token_key, text, strlen(text), until_s, token), 0);
+	(void)snprintf(login, sizeof login, "Authorization: Bearer %s\r\n", token);
+	return get_with_login(login, LOGIN_PASSWORD_OK | LOGIN_MAY_READ);
+}
+
+TEST(expired_token_is_refused, setup_logins, teardown_logins)
+{
+	uint64_t now_s = clock_wall_us() / USEC_PER_SEC;
+
+	assert_int_equal(get_with_token(now_s + 3600), 200);
+	assert_int_equal(get_with_token(now_s - 3600), 401);
+}
+
+/* ---- an API server whose account is an administrator ---- */
+
+static void get_secret_config(struct varlink_call *call, json_t *, void *)
+{
+	varlink_reply(call, json_pack("{s:b, s:s}", "hidden", false, "text", "hush"));
+}
+
+TEST(configuration_with_secrets_is_not_shown)
+{
+	static const struct varlink_method admin_methods[] = {
+		{METHOD("GetConfig"), VARLINK_ACCESS_NONE, get_secret_config},
+		{NULL, VARLINK_ACCESS_NONE, NULL},
+	};
+	struct rest_config *config = (struct rest_config *)gateway.config;
+	char path[64], *agent = config->socket;
+	const struct varlink_server_config settings = {.path = path, .methods = admin_methods};
+	struct varlink_server *server;
+	const char *reply;
+
+	(void)snprintf(path, sizeof path, "%s/admin", test_directory);
+	assert_true(varlink_server_new(gateway.event, &settings, &server) >= 0);
+	config->socket = path;
+	reply = http_exchange(HEAD("GET", "/api/v1/config") "Connection: close\r\n\r\n");
+	config->socket = agent;
+	(void)varlink_server_free(server);
+	assert_null(strstr(reply, "hush"));
+	assert_non_null(strstr(reply, "it would include secrets"));
+	expect_no_leftovers();
+}
+
+TEST(output_of_programs_is_not_shown)
+{
+	int fd;
+
+	event_text = QUOTE_OPEN "hush" QUOTE_CLOSE;
+	fd = send_request(HEAD("GET", "/api/v1/events") "\r\n");
+	(void)receive_all(fd);
+	event_text = "";
+	hang_up(fd);
+	assert_non_null(strstr(received, QUOTE_HIDDEN));
+	assert_null(strstr(received, "hush"));
+}
+
+/* ---- event streams and limits ---- */
 
 /*
  * More events arrive at once than fit into the client's buffer. The remaining events must be

@@ -314,6 +314,17 @@ TEST(server_is_unprivileged_and_checks_logins, setup_long_timeouts, kill_parent)
 	await_notification("STOPPING=1");
 }
 
+/* The fake server has no lockout of its own, like a server that an attacker controls. */
+TEST(parent_locks_out_password_guessing, setup_long_timeouts, kill_parent)
+{
+	start_parent_and_wait("lockout_failures = 2;");
+	assert_string_equal(send_command("login first wrong"), "0");
+	assert_string_equal(send_command("login first wrong again"), "0");
+	assert_string_equal(send_command("login first " PASSWORD), "0");
+	assert_string_equal(send_command("login viewer " PASSWORD), "3");
+	stop_parent();
+}
+
 TEST(reload_replaces_server_without_gap, setup_long_timeouts, kill_parent)
 {
 	pid_t first, now;

@@ -59,6 +59,19 @@ TEST(forged_tokens_are_rejected)
 	gnutls_free(text.data);
 }
 
+TEST(token_key_is_random_without_a_cluster_key)
+{
+	static const char *const paths[] = {"", "/nonexistent/key", "/dev/null"};
+
+	for (size_t i = 0; i < sizeof paths / sizeof *paths; i++) {
+		uint8_t first[TOKEN_KEY_SIZE] = {0}, second[TOKEN_KEY_SIZE] = {0};
+
+		assert_int_equal(token_derive_key(paths[i], first), 0);
+		assert_int_equal(token_derive_key(paths[i], second), 0);
+		assert_memory_not_equal(first, second, sizeof first);
+	}
+}
+
 /* ---- peer URLs and origins ---- */
 
 static const char status_text[] =
