@@ -3,6 +3,7 @@
  * Tests the real node proxies of several nodes with fake daemons: calls, permissions, keys, links
  * and slow readers.
  */
+#include "include/ipc/tcp.h"
 #include "tests/unit/as_root.h"
 #include "tests/unit/proxy_nodes.h"
 
@@ -125,6 +126,52 @@ PROXY_TEST(access_level_is_forwarded)
 {
 	run_as(getgrnam("nogroup")->gr_gid, child_view);
 	run_as(12345, child_unauthorized);
+}
+
+static int child_tcp_helper(void)
+{
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	char answer[PROXY_LINE_MAX] = "";
+	struct sockaddr_un path;
+
+	if (varlink_proxy_address(node1->settings.agent_socket, &path) < 0 ||
+	    connect(fd, (struct sockaddr *)&path, sizeof path) < 0 ||
+	    dprintf(fd, TCP_TARGET_PREFIX "node2\n") < 0 ||
+	    recv(fd, answer, sizeof answer - 1, 0) <= 0)
+		return 10;
+	return strstr(answer, "invalid node name") ? 0 : 11;
+}
+
+/* pytest: root */
+PROXY_TEST(only_root_reaches_the_tcp_helper)
+{
+	run_as(getgrnam("nogroup")->gr_gid, child_tcp_helper);
+	run_as(0, child_tcp_helper); /* an operator */
+}
+
+/* Returns 0 if the process has no capability but CAP_NET_BIND_SERVICE, and cannot gain any. */
+static int check_helper_privileges(int)
+{
+	const char *status = read_text_file("/proc/self/status");
+
+	return !strstr(status, "CapPrm:\t0000000000000400\n") ||
+	       !strstr(status, "CapBnd:\t0000000000000400\n") ||
+	       !strstr(status, "NoNewPrivs:\t1\n");
+}
+
+/* pytest: root */
+TEST(helper_drops_its_capabilities)
+{
+	pid_t pid = must_fork();
+	int pair[2];
+
+	if (pid == 0) {
+		if (socketpair(AF_UNIX, SOCK_SEQPACKET, 0, pair) < 0 ||
+		    dup2(pair[0], STDIN_FILENO) < 0)
+			_exit(99);
+		_exit(proxy_helper_main(1, "helper", 0, check_helper_privileges));
+	}
+	assert_int_equal(wait_exit_code(pid), 0);
 }
 
 /* ---- connection errors ---- */

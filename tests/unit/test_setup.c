@@ -6,7 +6,8 @@
 #include "lib/varlink/internal.h"
 #include "include/config.h"
 #include "cli/setup/internal.h"
-#include "tests/unit/test.h"
+#include "tests/unit/fake.h"
+#include "tests/unit/support.h"
 
 #include <errno.h>
 #include <stdarg.h>
@@ -238,4 +239,80 @@ TEST(received_file_names_are_restricted)
 		assert_true(install_is_allowed_file_name(good[i]));
 	for (size_t i = 0; i < sizeof bad / sizeof *bad; i++)
 		assert_false(install_is_allowed_file_name(bad[i]));
+}
+
+/* pytest: root */
+TEST(received_key_does_not_inherit_a_public_mode, scratch_new, scratch_remove)
+{
+	struct stat st;
+	pid_t pid;
+
+	shell("mkdir -p %s" SETUP_DIRECTORY, scratch);
+	scratch_write(SETUP_DIRECTORY "/" SETUP_KEY, "old", 0644);
+	pid = must_fork();
+	if (pid == 0) {
+		json_t *files = json_pack("{s:s}", SETUP_KEY, "new");
+		char errmsg[SETUP_ERRMSG_SIZE];
+
+		_exit(chroot(scratch) < 0 || chdir("/") < 0 || install_files(files, errmsg) < 0);
+	}
+	assert_int_equal(wait_exit_code(pid), 0);
+	assert_string_equal(scratch_read(SETUP_DIRECTORY "/" SETUP_KEY), "new");
+	assert_int_equal(stat(in_scratch(SETUP_DIRECTORY "/" SETUP_KEY), &st), 0);
+	assert_int_equal(st.st_mode & ALLPERMS, 0600);
+}
+
+/* pytest: root */
+TEST(tunnel_cannot_regain_root)
+{
+	pid_t pid = must_fork();
+
+	if (pid == 0) {
+		/* Without its parameters, the tunnel returns as soon as it has changed its user. */
+		(void)close(STDERR_FILENO + 1);
+		(void)tunnel_main();
+		_exit(seteuid(0) == 0 || setegid(0) == 0 || getgroups(0, NULL) != 0);
+	}
+	assert_int_equal(wait_exit_code(pid), 0);
+}
+
+static char *invitation_code; /* If set, an invitation stores its code here, and then fails. */
+
+__typeof__(join_code_derive_key) __real_join_code_derive_key;
+
+FAKE(void, join_code_derive_key)(const char code[CODE_SIZE], uint8_t ret[PROXY_SECRET_BYTES])
+{
+	if (invitation_code)
+		memcpy(invitation_code, code, CODE_SIZE);
+	else
+		__real_join_code_derive_key(code, ret);
+}
+
+FAKE(int, socket)(int, int, int)
+{
+	errno = EMFILE;
+	return -1;
+}
+
+/* The probability that a random digit is the same in all 16 codes is 2^-75. */
+TEST(every_digit_of_a_join_code_is_random)
+{
+	static char codes[16][CODE_SIZE];
+	char errmsg[SETUP_ERRMSG_SIZE];
+	struct join_connection joiner;
+
+	for (size_t i = 0; i < COUNT(codes); i++) {
+		invitation_code = codes[i];
+		assert_int_equal(
+			join_invite_machine("n2", "192.0.2.1", SETUP_PORT, &joiner, errmsg),
+			-EMFILE);
+	}
+	invitation_code = NULL;
+	for (size_t at = 0; at < CODE_SIZE - 1; at++) {
+		bool varies = false;
+
+		for (size_t i = 1; i < COUNT(codes); i++)
+			varies |= codes[i][at] != codes[0][at];
+		assert_true(varies || codes[0][at] == '-');
+	}
 }
