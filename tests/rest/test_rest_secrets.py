@@ -13,6 +13,7 @@ import rig
 from lib import TOP, Cluster, Varlink
 from postgres_cluster import Databases
 from test_backup import write_file
+from test_local_security import NOBODY_UID, run_as
 from test_notify import NotifyingCluster
 from test_sites import Sites, wait_site_state
 
@@ -43,6 +44,11 @@ NOTIFY_PROGRAM = '''#!/bin/sh
 cat >>DIR/alerts
 echo "cannot reach https://hooks.example.org/CANARYwebhook" >&2
 exit 1
+'''
+READ_SOCKET_SCRIPT = '''import json, socket, sys
+s = socket.socket(socket.AF_UNIX)
+s.connect(sys.argv[1])
+print(json.dumps(s.makefile(errors='replace').read()))
 '''
 # Each resource is named after the action of its agent that fails.
 OCF_RESOURCES = ('ocf-start', 'ocf-monitor', 'ocf-stop', 'clone-start')
@@ -122,6 +128,17 @@ def query_socket(c, node, access):
         yield method, call_socket(c, node, access, method, node='n2')
 
 
+def read_status_socket(c, node, group):
+    """Returns the reply of the status fast path, which sends none if it is too slow."""
+    gid = rig.ID + list(rig.GROUPS).index(group)
+
+    def read():
+        text = run_as(NOBODY_UID, gid, READ_SOCKET_SCRIPT, f'{c.socket(node)}.status')
+        return text.endswith('\0') and text
+
+    return c.wait('a reply on the status socket', read)
+
+
 def query_api_server(server, user):
     """The web UI gets all its data from these paths."""
     paths = re.findall(r'"GET", (?:API )?"([^"*]+)"', Path(TOP, 'rest/route.c').read_text())
@@ -169,9 +186,12 @@ def test_no_secret_reaches_viewers_or_operators(use_cluster, invalid_file):
     c.wait('an alert', lambda: alerts.exists() and 'g-ocf-start' in alerts.read_text())
 
     seen = collect_replies(c)
+    seen['n3', 'operate', 'status socket'] = read_status_socket(c, 'n3', 'holdfast')
     assert_no_secret({**seen, 'alerts': alerts.read_text()}, key, ' said')
     assert '(output hidden)' in seen['n1', 'operate', 'FenceOn']
     assert '(output hidden)' in seen['n3', 'operate', 'report']
+    assert 'kernel.txt' in seen['n3', 'admin', 'GetReport']
+    assert 'kernel.txt' not in seen['n3', 'operate', 'GetReport']
     assert 'fence said' in call_socket(c, 'n1', 'admin', 'FenceOn', node='n2')
     assert 'ocf-start said (hidden)' in c.cli('n3', 'status', check=False).stdout
     assert 'https://127.0.0.1/(hidden)' in seen['n3', 'view', 'status']

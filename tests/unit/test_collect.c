@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the removal of secrets from reports (BK2), and the files of a backup (BK3). */
 #include "tests/unit/support.h"
+#include "tests/unit/fake.h"
 #include "include/collect.h"
 #include "include/config_refs.h"
+#include "include/proc.h"
 #include "include/status.h"
+#include "lib/util/log.h"
 #include "lib/util/quote.h"
 #include "lib/util/utf8.h"
 
@@ -225,6 +228,39 @@ TEST(report_has_valid_text_and_no_arguments)
 	config_free(config);
 }
 
+static const char *command_output; /* If set, every command prints this text instead of running. */
+
+__typeof__(proc_run_command) __real_proc_run_command;
+
+FAKE(int, proc_run_command)(const struct proc_program *program, struct proc_output *output)
+{
+	if (!command_output)
+		return __real_proc_run_command(program, output);
+	output->total = output->n = strlen(command_output);
+	memcpy(output->data, command_output, output->n);
+	return 0;
+}
+
+/* BK9 */
+TEST(only_service_logs_have_the_output_of_programs)
+{
+	struct collector c = {.emit = append_item, .userdata = json_array()};
+	const char *basic, *services;
+
+	c.redactor = redactor_new();
+	command_output = "holdfastd[1]: " LOG_OUTPUT_OF "db: hush\nholdfastd[1]: db has failed\n";
+	collect_diagnostics(&c, DIAGNOSTICS_BASIC);
+	basic = take_items(&c);
+	collect_diagnostics(&c, DIAGNOSTICS_SERVICES);
+	services = take_items(&c);
+	command_output = NULL;
+	assert_has(basic, "db has failed");
+	assert_lacks(basic, "hush");
+	assert_has(services, "hush");
+	redactor_freep(&c.redactor);
+	json_decref(c.userdata);
+}
+
 static void count_reference(enum config_ref kind, const char *, void *counts)
 {
 	((int *)counts)[kind]++;
@@ -246,6 +282,21 @@ TEST(backup_names_missing_files_and_skips_packaged_programs)
 	assert_lacks(items, "/bin/true");
 	c.emit(collect_encode_bytes("\0\xff", 2), c.userdata);
 	assert_string_equal(take_items(&c), "[\"00ff\"]");
+	json_decref(c.userdata);
+	config_free(config);
+}
+
+/* An account could put a link to any file of root there. */
+TEST(backup_omits_a_directory_that_others_can_change, scratch_new, scratch_remove)
+{
+	const struct collector c = {.emit = append_item, .userdata = json_array()};
+	struct config *config = load_example(), changed = *config;
+
+	scratch_write("check", "#!/bin/sh\n", 0700);
+	assert_int_equal(chmod(scratch, 0777), 0);
+	changed.script_directory = scratch;
+	collect_backup_files(&c, &changed);
+	assert_has(take_items(&c), "/check\", \"omitted\": \"users other than root can modify");
 	json_decref(c.userdata);
 	config_free(config);
 }

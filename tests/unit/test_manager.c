@@ -4,6 +4,7 @@
  * to the client. Also tests the manager's copies of the daemon's memory. Scheduling and failures
  * are tested in tests/unit/test_manager_client.c.
  */
+#include "include/ipc/admin.h"
 #include "lib/status/event_names.h"
 #include "tests/unit/as_root.h"
 #include "tests/unit/api_fixture.h"
@@ -346,6 +347,54 @@ TEST(secrets_are_hidden_from_non_admins, setup, teardown)
 }
 
 /* Clients that do not read their replies must not delay other clients. */
+/* ---- operators ---- */
+
+static void become_operator(void)
+{
+	CALL_AND_EXPECT("DropPrivileges", "{'access':'operate','origin':'n9','uid':7}", "{}");
+}
+
+TEST(operator_cannot_pair_sites, setup, teardown)
+{
+	CALL_AND_EXPECT("SiteComplete", "{'key':'x'}", "KeyRefused");
+	become_operator();
+	CALL_AND_EXPECT("SiteComplete", "{'key':'x'}", "only an administrator may pair sites");
+}
+
+/* The proxy makes the first call of a forwarded connection, and the user makes the second. */
+TEST(operator_cannot_replace_the_login_name, setup, teardown)
+{
+	become_operator();
+	CALL_AND_EXPECT("SetLogin", "{'name':'alice'}", "{}");
+	CALL_AND_EXPECT("SetLogin", "{'name':'root'}", "PermissionDenied");
+}
+
+static char log_user[16]; /* the user as whom the latest script was to open its log file */
+
+__typeof__(proc_job_start) __real_proc_job_start;
+
+FAKE(int, proc_job_start)
+(struct proc_jobs *jobs, const struct proc_program *program, proc_done_fn *done, void *userdata)
+{
+	if (!program->name || strcmp(program->name, "check") != 0)
+		return __real_proc_job_start(jobs, program, done, userdata);
+	(void)snprintf(log_user, sizeof log_user, "%s", program->argv[4]);
+	return -EAGAIN;
+}
+
+TEST(operator_cannot_write_a_log_file_as_root, setup, teardown)
+{
+	static const char parameters[] = "{'script':'check','log':'/nonexistent/log'}";
+
+	CALL_AND_EXPECT("ScriptRun", parameters, "not-run");
+	assert_string_equal(log_user, SCRIPT_LOG_ROOT);
+	become_operator();
+	CALL_AND_EXPECT("ScriptRun", parameters, "not-run");
+	assert_string_equal(log_user, SCRIPT_LOG_NOBODY);
+}
+
+/* ---- slow and one-way clients ---- */
+
 TEST(slow_clients_block_no_others, setup, teardown)
 {
 	struct raw slow[N_CLIENTS];
