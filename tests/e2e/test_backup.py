@@ -257,10 +257,10 @@ def test_restore_rejects_hostile_archives(tmp_path):
                 tar.addfile(member, io.BytesIO(text.encode()))
         return data.getvalue()
 
-    def run(data, *prefix, force=('--force',)):
+    def run(data, *prefix, force=('--force',), allow=(f'--allow={allowed}',)):
         (tmp_path / 'backup').write_bytes(data)
         command = [f'{BIN}/holdfast', '--socket=/nonexistent', 'restore', f'{tmp_path}/backup']
-        options = ['--node=n1', *force, f'--allow={allowed}', f'--config={allowed}/conf']
+        options = ['--node=n1', *force, *allow, f'--config={allowed}/conf']
         return sh(*prefix, 'unshare', '--net', *command, *options, check=False)
 
     before = sorted(root.rglob('*'))
@@ -289,6 +289,9 @@ def test_restore_rejects_hostile_archives(tmp_path):
     ):
         expect_refusal(run(data), message)
         assert sorted(root.rglob('*')) == before, message
+    # Without --allow, the working directory is not a permitted destination.
+    expect_refusal(run(pack(), 'env', f'--chdir={root}', allow=()), '--allow')
+    assert sorted(root.rglob('*')) == before
     assert run(pack()).returncode == 0 and (allowed / 'key').read_text() == 'k'
 
     (allowed / 'key').chmod(0o644)
