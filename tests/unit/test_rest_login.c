@@ -115,6 +115,12 @@ TEST(pam_service_configurations)
 			 "auth required pam_no_such_module.so\naccount required pam_unix.so\n");
 	assert_int_equal(try_login("broken", "first", PASSWORD), LOGIN_UNKNOWN);
 
+	/* Not every module honours PAM_DISALLOW_NULL_AUTHTOK. */
+	write_users_file("pam.d/permit",
+			 "auth required pam_permit.so\naccount required pam_permit.so\n");
+	assert_int_equal(try_login("permit", "first", "any"), OPERATE);
+	assert_int_equal(try_login("permit", "first", ""), 0);
+
 	/* Modules receive the client's address and the password. */
 	write_users_file_mode(
 		"look",
