@@ -51,15 +51,30 @@ const char *tests_program_path(void)
 	return path;
 }
 
+static CMFixtureFunction group_teardown;
+static bool group_teardown_failed;
+
+/* cmocka does not count this failure (findings/cmocka-ignores-failed-group-teardown.sh). */
+static int run_group_teardown(void **state)
+{
+	group_teardown_failed = true; /* A failed assertion does not return. */
+	group_teardown_failed = group_teardown && group_teardown(state) != 0;
+	return group_teardown_failed ? -1 : 0;
+}
+
 int tests_run(CMFixtureFunction setup, CMFixtureFunction teardown)
 {
 	static struct CMUnitTest selected[TESTS_MAX];
 	size_t n = 0;
+	int failures;
 
 	for (size_t i = 0; i < n_tests; i++)
 		if (!is_excluded(tests[i].name))
 			selected[n++] = tests[i];
-	return _cmocka_run_group_tests(program_invocation_short_name, selected, n, setup, teardown);
+	group_teardown = teardown;
+	failures = _cmocka_run_group_tests(program_invocation_short_name, selected, n, setup,
+					   run_group_teardown);
+	return failures + group_teardown_failed;
 }
 
 __attribute__((weak)) int main(int argc, char **argv)

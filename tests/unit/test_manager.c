@@ -139,7 +139,8 @@ static int setup(void **)
 
 static int teardown(void **)
 {
-	static const char *const files[] = {EVENTS_FILE, STORE_LOCK_FILE, STATE_FILE};
+	static const char *const files[] = {EVENTS_FILE, STORE_LOCK_FILE, STATE_FILE,
+					    "agent.sock.problems"};
 	_cleanup_close_ int dir_fd = open(directory, O_PATH | O_CLOEXEC);
 
 	raw_close(&client);
