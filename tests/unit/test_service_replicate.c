@@ -90,7 +90,7 @@ static void run_transient_unit(const json_t *command)
 FAKE(bool, application_run)
 (const json_t *command, const char *user, uint64_t timeout_us, bool with_errors, char **ret_output)
 {
-	if (strstr(get_word(command, 0), "wipefs"))
+	if (strstr(get_word(command, 0), "wipefs") || strstr(get_word(command, 0), "/bin/mount"))
 		return __real_application_run(command, user, timeout_us, with_errors, ret_output);
 	if (strstr(get_word(command, 0), "systemd-run"))
 		run_transient_unit(command);
@@ -654,4 +654,23 @@ TEST(only_an_empty_and_unused_disk_becomes_a_volume_group, setup, teardown)
 	shell("mkfs.ext4 -q " DEVICE);
 	EACH (step, steps)
 		assert_has(ask_n1(*step, DEVICE, "failure"), "is not empty");
+}
+
+static json_t *search_disk(const json_t *input)
+{
+	return application_search_disk("", input);
+}
+
+/* Another node may have the disk mounted, so a replay of its journal would corrupt it. */
+TEST(search_for_hidden_files_does_not_write_to_the_disk, setup, teardown)
+{
+	json_auto_t *input = json_pack("{s:s, s:[s]}", "device", DEVICE, "files", "table");
+	json_auto_t *reply = NULL;
+
+	shell_in_scratch("mkfs.ext4 -q -d n1/data " DEVICE "; "
+			 "debugfs -w -R 'feature needs_recovery' " DEVICE " >/dev/null 2>&1; "
+			 "cksum <" DEVICE " >before");
+	reply = run_step_in_child(search_disk, input);
+	assert_true(field_get_bool(reply, "found"));
+	shell_in_scratch("cksum <" DEVICE " | cmp - before");
 }

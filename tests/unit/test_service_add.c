@@ -1,0 +1,426 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The decisions of `holdfast service add` and `service remove` that protect data
+ * (docs/design/applications.md): the planned configuration, the findings on a node, and the
+ * command's checks of those findings. The daemon and systemd are faked.
+ */
+#include "cli/call.h"
+#include "cli/service/service.h"
+#include "lib/resource/isolation.h"
+#include "tests/unit/fake.h"
+#include "tests/unit/step_fixture.h"
+
+#define UNIT "hf-test.service"
+
+/* Returns the value of JSON text that has apostrophes in place of quotation marks. */
+static json_t *parse_json(const char *text)
+{
+	char *copy = format_text("%s", text);
+	json_t *value;
+
+	for (char *c = copy; (c = strchr(c, '\''));)
+		*c = '"';
+	value = json_loads(copy, 0, NULL);
+	if (!value)
+		fail_msg("invalid JSON: %s", copy);
+	return value;
+}
+
+static json_t *run_tool_main(const json_t *input)
+{
+	char *argv[] = {format_text("%s", field_get_string(input, "subcommand")), NULL};
+	int fd = memfd_create("input", MFD_CLOEXEC);
+
+	if (json_dumpfd(input, fd, 0) < 0 || lseek(fd, 0, SEEK_SET) < 0 ||
+	    dup2(fd, STDIN_FILENO) < 0)
+		abort();
+	exit(strcmp(*argv, "unit") == 0 ? unit_step_main(1, argv) : service_plan_main(1, argv));
+}
+
+/* Runs holdfast-tool on the configuration `text`. The caller frees the reply. */
+static json_t *run_tool(const char *subcommand, const char *text, const char *fields)
+{
+	json_auto_t *input = parse_json(format_text("{'subcommand': '%s', 'name': '" UNIT
+						    "', 'unit': '" UNIT "', "
+						    "'units': [{'unit': '" UNIT "'}], %s}",
+						    subcommand, fields));
+	json_t *reply;
+
+	(void)json_object_set_new(input, "text", json_string(text));
+	reply = run_step_in_child(run_tool_main, input);
+	assert_non_null(reply);
+	return reply;
+}
+
+/* ---- the plan ---- */
+
+#define NODES                                                       \
+	"nodes = ( { name = \"n1\"; links = [ \"10.0.0.1\" ]; },\n" \
+	"  { name = \"n2\"; links = [ \"10.0.0.2\" ]; }"
+#define WITH_ARBITER "cluster = { name = \"c\"; arbiter = \"10.0.0.254\"; };\n" NODES " );\n"
+#define WITH_WITNESS                           \
+	"cluster = { name = \"c\"; };\n" NODES \
+	",\n  { name = \"n3\"; links = [ \"10.0.0.3\" ]; witness = true; } );\n"
+#define ADDRESS "'address': '10.0.0.100/24'"
+#define DISK	"'disk': '/dev/disk/by-id/wwn-1', 'mount_point': '/srv/data'"
+
+/* Returns the planned configuration, or the name and the message of the error. */
+static const char *plan(const char *subcommand, const char *text, const char *fields)
+{
+	json_auto_t *reply = run_tool(subcommand, text, fields);
+	const json_t *error = field_get_object(reply, "error");
+
+	return format_text("%s%s %s", field_get_string(reply, "text"),
+			   field_get_string(error, "name"), field_get_string(error, "message"));
+}
+
+TEST(isolated_service_cannot_write_to_disks_or_shares)
+{
+	const char *text = plan("add-service", WITH_WITNESS,
+				ADDRESS ", " DISK ", 'mode': 'isolate', 'read_only_shares': true");
+
+	assert_has(text, "isolate_on_quorum_loss = true;");
+	assert_has(text, "read_only_shares = true;");
+	assert_has(text, "reservation = true;");
+	assert_has(text, "depends = [ \"hf-test-ip\", \"hf-test-disk\" ];");
+}
+
+TEST(service_that_must_run_only_once_needs_more_than_an_arbiter)
+{
+	static const char *const refused[] = {ADDRESS ", 'mode': 'isolate'", ADDRESS ", " DISK,
+					      ADDRESS ", " DISK ", 'mode': 'clone'",
+					      ADDRESS ", 'replicas': []", "'mode': ''"};
+
+	EACH (fields, refused)
+		assert_has(plan("add-service", WITH_ARBITER, *fields), "NeedsWitness");
+	assert_has(plan("add-service", WITH_ARBITER, ADDRESS ", 'mode': 'clone'"), "clone = true;");
+}
+
+TEST(removal_keeps_the_resources_that_the_administrator_has_added)
+{
+	static const char *const others[] = {
+		"type = \"disk\"; device = \"/dev/disk/by-id/wwn-2\"; mount_point = \"/srv/b\"; "
+		"reservation = true;",
+		"type = \"fip\"; address = \"10.0.0.101/24\";",
+		"type = \"systemd\"; unit = \"other.service\"; isolate_on_quorum_loss = true;",
+	};
+	const char *added =
+		plan("add-service", WITH_WITNESS, ADDRESS ", " DISK ", 'mode': 'isolate'");
+	const char *first = strstr(added, "{ type = ");
+
+	assert_non_null(first);
+	assert_lacks(plan("remove-service", added, "'mode': ''"), "hf-test");
+	EACH (other, others) {
+		const char *text = format_text("%.*s{ name = \"other\"; %s },\n%s",
+					       (int)(first - added), added, *other, first);
+
+		text = plan("remove-service", text, "'mode': ''");
+		assert_has(text, *other);
+		assert_lacks(text, UNIT);
+		assert_lacks(text, "hf-test-disk");
+	}
+}
+
+/* ---- the findings on a node ---- */
+
+static struct node {
+	const char *setting, *program; /* the unit's only command */
+	bool delegates, has_containers, commands_fail;
+	const char *profile, *containers; /* as JSON, or NULL */
+} node;
+
+static int reset_node(void **)
+{
+	node = (struct node){.setting = ""};
+	return 0;
+}
+
+FAKE(bool, unit_has_command)
+(const char *, const char *setting, bool (*matches)(const char *, const char *))
+{
+	return strcmp(setting, node.setting) == 0 && matches(node.program, node.program);
+}
+
+FAKE(int, sd_bus_get_property_trivial)
+(sd_bus *, const char *, const char *, const char *, const char *property, sd_bus_error *, char,
+ void *ret)
+{
+	if (strcmp(property, "Delegate") == 0)
+		*(int *)ret = node.delegates;
+	return 0;
+}
+
+FAKE(const char *, unit_get_string)(const char *, const char *, const char *property)
+{
+	return strcmp(property, "FragmentPath") == 0 ? "/lib/systemd/system/" UNIT : "";
+}
+
+FAKE(sd_bus *, unit_get_bus)(void)
+{
+	return NULL;
+}
+
+FAKE(json_t *, unit_get_list)(const char *, const char *, const char *)
+{
+	return json_array();
+}
+
+FAKE(json_t *, unit_list_launchers)(const char *)
+{
+	return json_array();
+}
+
+FAKE(json_t *, unit_list_processes)(const char *)
+{
+	return json_array();
+}
+
+FAKE(bool, unit_is_running)(const char *)
+{
+	return false;
+}
+
+FAKE(bool, unit_is_enabled)(const char *)
+{
+	return false;
+}
+
+FAKE(int, isolation_open_unit_cgroup)(const char *, pid_t *)
+{
+	return -ESRCH;
+}
+
+FAKE(json_t *, profile_find)(const char *, bool)
+{
+	return NULL;
+}
+
+FAKE(bool, container_is_engine_unit)(const char *)
+{
+	return node.has_containers;
+}
+
+FAKE(json_t *, container_list)(const char *)
+{
+	return node.containers ? parse_json(node.containers) : NULL;
+}
+
+static const char *command_user; /* of the latest command */
+
+FAKE(bool, application_run)(const json_t *, const char *user, uint64_t, bool, char **ret_output)
+{
+	command_user = user ?: "root";
+	*ret_output = strdup("");
+	return !node.commands_fail;
+}
+
+/* K24: a stop command would get writable shares, and a unit's own mounts would be hidden. */
+TEST(unit_that_needs_the_mounts_of_the_host_is_recognized)
+{
+	static const struct {
+		struct node node;
+		bool allowed;
+	} rows[] = {
+		{{.setting = "ExecStart", .program = "/usr/bin/server"}, true},
+		{{.setting = "ExecStop", .program = "/bin/kill"}, true},
+		{{.setting = "ExecStop", .program = "/usr/bin/flush"}, false},
+		{{.setting = "ExecStopPost", .program = "/usr/bin/flush"}, false},
+		{{.setting = "ExecStartPre", .program = "/bin/mount"}, false},
+		{{.setting = "ExecStart", .program = "/bin/mount"}, false},
+		{{.setting = "", .delegates = true}, false},
+	};
+
+	EACH (row, rows) {
+		json_auto_t *reply = NULL;
+
+		node = row->node;
+		reply = run_tool("unit", "", "'step': 'inspect'");
+		if (field_get_bool(reply, "allows_private_mounts") != row->allowed)
+			fail_msg("row %td", row - rows);
+	}
+}
+
+static const char *find_data(void)
+{
+	json_auto_t *profile = node.profile ? parse_json(node.profile) : NULL;
+	json_auto_t *found = application_find_data(UNIT, profile, NULL);
+
+	command_user = command_user ?: "";
+	return keep_until_exit(json_dumps(found, 0));
+}
+
+TEST(search_for_data_runs_no_command_as_root, reset_node)
+{
+	static const char *const profiles[] = {NULL, "{'data_command': ['list']}"};
+
+	EACH (profile, profiles) {
+		node.profile = *profile;
+		command_user = NULL;
+		assert_string_equal(find_data(), "[]");
+		assert_string_equal(command_user, "nobody");
+	}
+}
+
+TEST(data_that_cannot_be_located_count_as_local, reset_node)
+{
+	node.has_containers = true;
+	assert_has(find_data(), "has not answered");
+	node.containers = format_text("[{'mounts': [{'RW': true, 'Name': '%064d'}]}]", 0);
+	assert_has(find_data(), "anonymous volume");
+	node.containers = "[]";
+	assert_string_equal(find_data(), "[]");
+	node.profile = "{'data_command': ['list']}";
+	node.commands_fail = true;
+	assert_has(find_data(), "data_command has failed");
+}
+
+/* ---- the command's checks of the nodes n1 and n2 ---- */
+
+static const struct situation {
+	/* Changes to the default replies, as {"NODE STEP": FIELDS}. null means no reply. */
+	const char *replies;
+	const char *message; /* a part of the command's output */
+	bool has_disk;
+	const char *owner; /* of the group's floating IP */
+} * situation;
+
+/* The command runs in a child process that exits without freeing these replies. */
+FAKE(const json_t *, service_run_step)
+(const struct service *, const char *name, const char *, const char *step, json_t *input)
+{
+	json_t *reply = parse_json("{'load_state': 'loaded', 'allows_private_mounts': true, "
+				   "'done': true}");
+	json_t *changes =
+		json_object_get(parse_json(situation->replies), format_text("%s %s", name, step));
+
+	json_decref(input);
+	(void)json_object_update(reply, changes);
+	return json_is_null(changes) ? NULL : reply;
+}
+
+FAKE(json_t *, call_get_status)(struct cli *)
+{
+	return parse_json(format_text(
+		"{'self': 'n1', 'groups': [{'name': 'app', 'status': 'Online', 'current': '%s'}], "
+		"'nodes': [{'name': 'n1', 'can_host': true}, {'name': 'n2', 'can_host': true}]}",
+		situation->owner ?: ""));
+}
+
+static enum cli_exit check_and_prepare_nodes(struct cli *cli, const struct cli_args *)
+{
+	struct service s = {
+		.cli = cli,
+		.unit = UNIT,
+		.mount_point = situation->has_disk ? "/srv/data" : NULL,
+		.resolved = parse_json("{'units': [{'unit': '" UNIT "'}]}"),
+		.plan = parse_json("{'nodes': ['n1', 'n2'], 'group': 'app', 'isolated': true, "
+				   "'mount_points': []}"),
+		.options = json_object(),
+		.data = json_array(),
+		.instances = json_array(),
+	};
+	bool prepared;
+
+	(void)on_exit(exit_at_once, NULL);
+	service_check_nodes(&s);
+	(void)service_print_preparations(&s, cli->out);
+	prepared = service_prepare_nodes(&s);
+	(void)fprintf(cli->out, "%s mounts. %s\n", s.needs_host_mounts ? "Host" : "Private",
+		      s.failure);
+	return prepared ? CLI_OK : CLI_FAILED;
+}
+
+static void expect_outcome(const struct situation *row, enum cli_exit wanted)
+{
+	FILE *out = cli_capture_open();
+	struct cli cli = {.in = stdin, .out = out, .err = out, .command = "service add"};
+	enum cli_exit code;
+	const char *text;
+
+	situation = row;
+	code = cli_run_function_in_child(&cli, check_and_prepare_nodes, NULL, false);
+	text = keep_until_exit(cli_capture_finish(out));
+	if (code != wanted)
+		fail_msg("exit code %d for %s\n%s", code, row->replies, text);
+	assert_has(text, row->message);
+}
+
+#define RUNS	  "{'running': true}"
+#define HAS_FILES "'n2 survey-files': {'files': ['table']}"
+
+TEST(service_whose_data_would_be_lost_is_refused)
+{
+	static const struct situation refused[] = {
+		{"{'n2 find-data': {'data': ['/srv/orders']}}", .message = "would stay behind"},
+		{"{'n2 find-data': null}", .message = "n2: cannot check"},
+		{"{'n2 inspect': " RUNS "}", "runs here without the disk", .has_disk = true},
+		{"{" HAS_FILES "}", "has no copy of them", .has_disk = true},
+		{"{" HAS_FILES ", 'n2 search-disk': null}", "cannot be compared", .has_disk = true},
+		{"{'n2 survey-files': null}", "nothing was changed", .has_disk = true},
+		{"{'n2 resolve-accounts': null}", "nothing was changed", .has_disk = true},
+		{"{'n1 resolve-accounts': {'ids': {'user db': 101}}, "
+		 "'n2 resolve-accounts': {'ids': {'user db': 102}}}",
+		 "user db has the ID 102", .has_disk = true},
+	};
+
+	EACH (row, refused)
+		expect_outcome(row, CLI_FAILED);
+	expect_outcome(&(struct situation){"{" HAS_FILES ", 'n2 search-disk': {'found': true}}", "",
+					   .has_disk = true},
+		       CLI_OK);
+}
+
+TEST(service_that_could_run_twice_is_refused)
+{
+	static const struct situation refused[] = {
+		{"{'n2 inspect': null}", .message = "n2: cannot check"},
+		{"{'n2 inspect': {'leak': 'a raw socket'}}", .message = "isolated: a raw socket"},
+		{"{'n2 inspect': {'no_isolation': 'a helper'}}", .message = "isolated: a helper"},
+		{"{'n2 inspect': {'started_by': ['a.timer']}}", .message = "is started by a.timer"},
+		{"{'n2 find-data': {'restart_policy': 'always'}}", .message = "a second copy"},
+		{"{'n2 inspect': {'enabled': true}, 'n2 disable': {'done': false}}",
+		 .message = "cannot disable"},
+		{"{'n1 inspect': " RUNS ", 'n2 inspect': " RUNS ", 'n2 stop': null}",
+		 .message = "cannot stop"},
+	};
+
+	EACH (row, refused)
+		expect_outcome(row, CLI_FAILED);
+}
+
+TEST(instance_with_the_data_is_not_stopped)
+{
+	expect_outcome(&(struct situation){"{'n2 inspect': " RUNS "}", "its floating IP is on n1",
+					   .owner = "n1"},
+		       CLI_FAILED);
+	expect_outcome(&(struct situation){"{'n1 inspect': " RUNS ", "
+					   "'n2 inspect': {'running': true, 'mounted': true}}",
+					   "On n1, " UNIT " will be stopped", .has_disk = true},
+		       CLI_OK);
+}
+
+TEST(one_node_that_needs_the_mounts_of_the_host_decides)
+{
+	static const struct situation rows[] = {
+		{"{}", .message = "Private mounts"},
+		{"{'n1 inspect': {'allows_private_mounts': false}}", .message = "Host mounts"},
+		{"{'n2 inspect': {'allows_private_mounts': false}}", .message = "Host mounts"},
+	};
+
+	EACH (row, rows)
+		expect_outcome(row, CLI_OK);
+}
+
+/* The service's account chooses these names, and the administrator runs the advice as root. */
+TEST(advice_quotes_the_names_of_directories)
+{
+	static const struct situation rows[] = {
+		{"{'n1 find-data': {'data': ['/srv/$(id)']}}",
+		 .message = "--mount-point '/srv/$(id)'\n"},
+		{"{'n1 find-data': {'data': ['/srv/a\\u0027b']}}",
+		 .message = "--mount-point '/srv/a'\\''b'\n"},
+	};
+
+	EACH (row, rows)
+		expect_outcome(row, CLI_FAILED);
+}
