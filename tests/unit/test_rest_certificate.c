@@ -140,6 +140,19 @@ TEST(self_signed_is_created_once)
 	certificate_cleanup(&second);
 }
 
+TEST(new_key_does_not_inherit_the_mode_of_an_old_one)
+{
+	struct rest_config config = self_signed_config("again");
+	struct certificate c;
+
+	assert_int_equal(mkdir(test_path("again"), 0755), 0);
+	write_text_file(test_path("again/key.pem"), "old");
+	assert_int_equal(chmod(test_path("again/key.pem"), 0644), 0);
+	c = expect_load(&config, 0, "its SHA-256 fingerprint is ");
+	certificate_cleanup(&c);
+	expect_mode(test_path("again/key.pem"), 0600);
+}
+
 /*
  * The certificate's validity period allows for a wrong clock, as at the first start of a machine
  * without a real-time clock.

@@ -61,9 +61,10 @@ static int setup(void **state)
 
 static int teardown(void **state)
 {
-	static const char *const names[] = {
-		"good", "loose",    "plain",	   "given", "link",	 "log",	      "pipe",
-		"ids",	"open/log", "open/theirs", "other", "open/link", "open/pipe", "open/name"};
+	static const char *const names[] = {"good",	 "loose",	"plain",     "given",
+					    "link",	 "log",		"pipe",	     "ids",
+					    "open/log",	 "open/theirs", "other",     "open/link",
+					    "open/pipe", "open/name",	"folder/log"};
 	struct fixture *p = *state;
 
 	for (size_t i = 0; i < sizeof names / sizeof *names; i++)
@@ -236,6 +237,8 @@ static void make_bad_logs(struct fixture *p)
 	char log[128];
 
 	write_file(p, "other", "", 0644);
+	assert_int_equal(chown(fixture_path(p, "folder"), 0, 1), 0);
+	assert_int_equal(chmod(fixture_path(p, "folder"), 0770), 0);
 	(void)public_dir_path(p, "theirs", log);
 	write_file(p, "open/theirs", "", 0666);
 	assert_int_equal(symlink("theirs", public_dir_path(p, "link", log)), 0);
@@ -250,6 +253,7 @@ TEST(unsafe_unprivileged_log_is_rejected, setup, teardown)
 {
 	static const char *const names[] = {
 		"log",	       /* in a directory owned by root */
+		"folder/log",  /* writable by a supplementary group of the daemon */
 		"other",       /* a file owned by root */
 		"open/theirs", /* owned by root, although world-writable */
 		"open/link",   "open/pipe", "open/name", /* open/name has two hard links */

@@ -257,6 +257,9 @@ TEST(nothing_changes_without_a_backup_and_the_right_content, setup, root_scratch
 	assert_has(sync_path("private/key", changed), "has changed");
 	(void)json_object_set_new(foreign, "user", json_string("no-such-account"));
 	assert_has(sync_path("private/key", foreign), "does not exist");
+	foreign = make_entry("file", 0644);
+	(void)json_object_set_new(foreign, "group", json_string("no-such-group"));
+	assert_has(sync_path("private/key", foreign), "does not exist");
 	expect_private_untouched();
 
 	shell_in_scratch("truncate -s %zu etc/large", CONTENT_MAX + 1);
@@ -299,7 +302,8 @@ TEST(link_in_place_of_a_file_is_replaced_and_not_followed, setup, root_scratch_r
 }
 
 /* The account may act between any two system calls of root. This is its move after one of them. */
-static const char *after_mkdir, *after_unlink, *after_symlink;
+static const char *after_mkdir, *after_unlink, *after_symlink, *after_stat;
+__typeof__(fstatat) __real_fstatat;
 __typeof__(mkdirat) __real_mkdirat;
 __typeof__(unlinkat) __real_unlinkat;
 __typeof__(symlinkat) __real_symlinkat;
@@ -324,6 +328,41 @@ FAKE(int, unlinkat)(int directory, const char *name, int flags)
 FAKE(int, symlinkat)(const char *target, int directory, const char *name)
 {
 	return let_account_act(after_symlink, __real_symlinkat(target, directory, name));
+}
+
+FAKE(int, fstatat)(int directory, const char *name, struct stat *st, int flags)
+{
+	return let_account_act(after_stat, __real_fstatat(directory, name, st, flags));
+}
+
+TEST(file_that_is_exchanged_before_it_is_opened_is_not_read, setup, root_scratch_remove)
+{
+	static const char *const commands[] = {"ln -sf ../private/key name",
+					       "rm name; mkfifo name"};
+
+	EACH (command, commands) {
+		json_auto_t *entry = NULL;
+
+		shell_in_scratch("rm -f home/name; touch home/name");
+		after_stat = *command;
+		entry = read_entry("home/name");
+		after_stat = NULL;
+		assert_null(entry);
+	}
+}
+
+TEST(backup_does_not_follow_a_link_that_it_has_saved, setup, root_scratch_remove)
+{
+	json_auto_t *changes = json_pack("[{s:s}, {s:s}]", "path", in_scratch("home/name"), "path",
+					 in_scratch("home/name/sub/file"));
+	json_auto_t *reply = NULL;
+
+	shell_in_scratch("ln -s $PWD/private home/name; chown -h nobody home/name");
+	after_symlink = "rm name; mkdir -p name/sub; touch name/sub/file";
+	reply = run_step_in_child(apply_changes, changes);
+	after_symlink = NULL;
+	assert_has(field_get_string(reply, "failure"), "nothing was changed");
+	expect_private_untouched();
 }
 
 TEST(name_that_is_exchanged_during_the_copy_is_refused, setup, root_scratch_remove)
