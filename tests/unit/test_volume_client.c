@@ -20,6 +20,7 @@
 
 #define TEST_TIMEOUT_US (20 * USEC_PER_SEC)
 #define GIB		(1ULL << 30)
+#define RESYNCING_BYTES (3 * GIB) /* At this size, the fake helper reports a resync. */
 
 /* Replaces the function in lib/util/program.c. */
 int program_find_executable(const char *name, char ret[PATH_MAX])
@@ -69,6 +70,8 @@ static int run_fake_helper(void)
 		} else if (received.kind == VOLUME_MESSAGE_SETTINGS) {
 			report.id = received.settings.id;
 			report.bytes = received.settings.bytes;
+			report.percent = received.settings.target_state;
+			report.in_sync = report.bytes != RESYNCING_BYTES;
 			report.pool_bytes = received.settings.replica[0].address.ss_family;
 			(void)snprintf(report.problem, sizeof report.problem, "%s%s %s %zu %s",
 				       received.settings.target_state == VOLUME_IN_USE ? ""
@@ -81,7 +84,8 @@ static int run_fake_helper(void)
 			const struct volume_pair_report pair_report = {
 				.kind = VOLUME_MESSAGE_PAIR_REPORT,
 				.id = received.pair.id,
-				.up = true};
+				.up = true,
+				.serves = received.pair.serves};
 
 			send_to_agent(&pair_report, sizeof pair_report);
 		} else if (received.kind == VOLUME_MESSAGE_COMMAND) {
@@ -246,6 +250,52 @@ static void send_pair_and_await_report(struct fixture *f)
 	while (!volumes_get_pair_report(f->volumes, 3) && ha_time_before(clock_boottime(), end))
 		run_loop_once(f);
 	assert_non_null(volumes_get_pair_report(f->volumes, 3));
+}
+
+static struct replica_report reload_and_await_report(struct fixture *f)
+{
+	volumes_reload(f->volumes);
+	return next_core_event(f).volume;
+}
+
+TEST(peer_is_not_in_sync_during_a_resync, setup, teardown)
+{
+	struct fixture *f = *state;
+	struct replica_report r;
+
+	(void)next_core_event(f);
+	f->config.volumes[1].bytes = RESYNCING_BYTES;
+	r = reload_and_await_report(f);
+	assert_int_equal(r.connected, 2);
+	assert_int_equal(r.in_sync, 0);
+}
+
+/* The fake helper returns the requested state of the replica in `percent`. */
+TEST(deleted_volume_keeps_its_replica, setup, teardown)
+{
+	struct fixture *f = *state;
+
+	assert_int_equal(next_core_event(f).volume.percent, VOLUME_IN_USE);
+	f->config.volumes[1].deleted_s = 1;
+	assert_int_equal(reload_and_await_report(f).percent, VOLUME_KEPT);
+}
+
+TEST(target_site_may_not_use_the_volume, setup, teardown)
+{
+	struct fixture *f = *state;
+	struct volume_pair pair = {.id = 3, .uuid = "a"};
+
+	assert_true(next_core_event(f).volume.site_may_use);
+	f->config.volumes[1].target = true;
+	assert_false(reload_and_await_report(f).site_may_use);
+	volumes_set_pair_state(f->volumes, &pair, false);
+	/* The helper answers in order, so its report on the pair has arrived after this one. */
+	assert_false(reload_and_await_report(f).site_may_use);
+	volumes_set_pair_state(f->volumes, &pair, true);
+	assert_false(reload_and_await_report(f).site_may_use);
+	pair.serves = true;
+	volumes_set_pair_state(f->volumes, &pair, true);
+	assert_true(next_core_event(f).volume.site_may_use);
 }
 
 /*
