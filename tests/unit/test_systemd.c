@@ -15,6 +15,7 @@
 
 #define UNIT	  "nginx.service"
 #define UNIT_PATH "/org/freedesktop/systemd1/unit/nginx_2eservice"
+#define PART	  "part.service" /* a unit with PartOf=nginx.service */
 
 /* Tests advance the boot clock by raising this offset. */
 static uint64_t clock_offset_s;
@@ -59,6 +60,9 @@ struct fixture {
 	const char *trigger, *program;
 	bool overrides_filter; /* another drop-in removes the filter program */
 	unsigned int reloads;
+	/* Work that outlasts the unit. */
+	const char *cgroup, *part_state; /* `part_state` is NULL if PART does not exist. */
+	bool cgroup_reported;
 };
 
 static void on_unit_lost(const char *unit, const char *text, void *userdata)
@@ -77,6 +81,7 @@ static void on_operation_done(uint32_t operation, uint8_t result, const char *te
 	w->completions++;
 	w->operation = operation;
 	w->result = result;
+	w->cgroup_reported = systemd_remaining_cgroup(w->systemd) != NULL;
 	(void)snprintf(w->text, sizeof w->text, "%s", text ? text : "");
 }
 
@@ -196,8 +201,16 @@ static int on_call(sd_bus_message *m, void *userdata, sd_bus_error *)
 	if (is_call(m, "Get")) {
 		const char *interface, *property;
 
+		if (w->part_state && strstr(sd_bus_message_get_path(m), "/part_"))
+			return sd_bus_reply_method_return(m, "v", "s", w->part_state);
 		assert_string_equal(sd_bus_message_get_path(m), UNIT_PATH);
 		assert_true(sd_bus_message_read(m, "ss", &interface, &property) >= 0);
+		if (w->behaviour == JOB_DENIED)
+			return sd_bus_reply_method_errorf(m, SD_BUS_ERROR_ACCESS_DENIED, "Denied");
+		if (w->cgroup && strcmp(property, "ControlGroup") == 0)
+			return sd_bus_reply_method_return(m, "v", "s", w->cgroup);
+		if (w->part_state && strcmp(property, "ConsistsOf") == 0)
+			return sd_bus_reply_method_return(m, "v", "as", 1, PART);
 		if (strcmp(property, "IPEgressFilterPath") == 0)
 			return sd_bus_reply_method_return(m, "v", "as", !!w->program, w->program);
 		if (strcmp(property, "ConsistsOf") == 0 || strcmp(property, "Triggers") == 0)
@@ -378,6 +391,39 @@ UNIT_TEST(start_while_it_reloads)
 	w->state = "reloading";
 	run_operation(w, false, RESOURCE_RESULT_OK);
 	run_operation(w, true, RESOURCE_RESULT_FAILED);
+}
+
+/* RESOURCE_RESULT_FAILED means that the unit is stopped. */
+static void expect_probe(struct fixture *w, uint8_t result)
+{
+	assert_int_equal(systemd_probe_unit(w->systemd, 1, UNIT), 0);
+	wait_for_completions(w, w->completions + 1);
+	assert_int_equal(w->result, result);
+}
+
+UNIT_TEST(probe_takes_no_unknown_state_for_stopped)
+{
+	static const char *const states[] = {"active", "activating", "deactivating", "maintenance"};
+
+	expect_probe(w, RESOURCE_RESULT_FAILED);
+	EACH (s, states) {
+		w->state = *s;
+		expect_probe(w, RESOURCE_RESULT_OK);
+	}
+	w->behaviour = JOB_DENIED;
+	expect_probe(w, RESOURCE_RESULT_UNCONFIRMED);
+}
+
+UNIT_TEST(work_that_outlasts_the_unit_is_found)
+{
+	run_operation(w, true, RESOURCE_RESULT_OK);
+	assert_false(w->cgroup_reported);
+	w->cgroup = "/system.slice/" UNIT;
+	run_operation(w, true, RESOURCE_RESULT_OK);
+	assert_true(w->cgroup_reported);
+	w->cgroup = NULL;
+	w->part_state = "active";
+	expect_probe(w, RESOURCE_RESULT_OK);
 }
 
 UNIT_TEST(kill_cancels_the_job)
