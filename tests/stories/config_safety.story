@@ -148,6 +148,45 @@ story no node waits for a watchdog that no group needs (K18)
 	put (FIP("ip") ",") after "resources = ("; db accepts the risk
 	watchdogs are waited for yes and needed by db no
 
+# ---- what the core learns about a group ----
+
+story the core learns which groups need the watchdog (W3, K18, A5)
+	a program with a watchdog of 4s; core(n0).groups[g0].needs_watchdog
+	a cluster of three; a unit that is isolated; not core(n0).groups[g0].needs_watchdog
+	config_isolation_counts(g0)
+	set kernel_support=KERNEL_SUPPORT_OFF; core(n0).groups[g0].needs_watchdog
+	a cluster of two; the cluster has "arbiter = '10.0.0.9';"; a unit that is isolated
+	put (FIP("ip") ",") after "resources = ("; db accepts the risk
+	not config_isolation_counts(g0)
+
+story only a group that the lease filter blocks is parked, and only under a majority (L32)
+	a cluster of three; a unit that is isolated; set groups[g0].park_timeout_us=9s
+	core(n0).groups[g0].park_timeout_us = 9s
+	a program with a watchdog of 4s; set groups[g0].park_timeout_us=9s
+	core(n0).groups[g0].park_timeout_us = 0
+	a cluster of two; the cluster has "arbiter = '10.0.0.9';"; add the group g with FIP("ip")
+	set groups[g0].park_timeout_us=9s; core(n0).groups[g0].park_timeout_us = 0
+
+define a group with a volume and $resource
+	a cluster of three; add a watchdog of 4s
+	add the group g with ("{ name = 'vr'; type = 'volume'; volume = 'v'; }, " $resource)
+	add "storage = { volume_group = 'vg0'; }; managed = { uuid = 'x'; last_id = 1; };"
+	add "volumes = ( { name = 'v'; id = 1; size = '1GiB'; nodes = [ 'n0', 'n1' ]; } );"
+
+story an expired lease replaces a stop only if nothing can act without the lease (U10, E13)
+	a group with a volume and FIP("ip"); core(n0).groups[g0].lease_suffices
+	set kernel_support=KERNEL_SUPPORT_OFF; not core(n0).groups[g0].lease_suffices
+	a group with a volume and EXEC("r"); not core(n0).groups[g0].lease_suffices
+	a group with a volume and "{ name = 'd'; type = 'disk'; device = '/dev/sdb'; \
+		mount_point = '/srv'; reservation = true; }"
+	not core(n0).groups[g0].lease_suffices
+
+story the core learns whether a database is in strict mode (U33)
+	a cluster of three; add a watchdog of 4s
+	add the group g with "{ name = 'db'; type = 'postgres'; data_directory = '/srv/db'; }"
+	not core(n0).volumes[0].strict
+	db has "synchronous_strict = true;"; core(n0).volumes[0].strict
+
 # ---- kernel support and timing ----
 
 story the kernel enforces the lease for addresses unless disabled, but never for services
