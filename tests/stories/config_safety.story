@@ -167,6 +167,28 @@ story only a group that the lease filter blocks is parked, and only under a majo
 	a cluster of two; the cluster has "arbiter = '10.0.0.9';"; add the group g with FIP("ip")
 	set groups[g0].park_timeout_us=9s; core(n0).groups[g0].park_timeout_us = 0
 
+define a parked address
+	add the group g with FIP("ip"); g has "park_timeout = '9s'; failover_delay = '4s';"
+condition the failover is not delayed: core(n0).groups[g0].failover_delay_us = 0
+
+story each obstacle to parking cancels the failover delay (L32)
+	a cluster of three; a parked address; core(n0).groups[g0].failover_delay_us = 4s
+	set kernel_support=KERNEL_SUPPORT_OFF; the failover is not delayed
+	a cluster of three; a parked address; the cluster has "on_quorum_loss = 'panic';"
+	the failover is not delayed
+	a cluster of three; a parked address; set groups[g0].site=yes
+	the failover is not delayed; core(n0).groups[g0].park_timeout_us = 0
+	a cluster of two; a parked address; the cluster has "arbiter = '10.0.0.9';"
+	the failover is not delayed
+	a cluster of two; a parked address
+	add "quorum_disk = { device = '/dev/a'; id = '0123456789abcdef'; };"
+	the failover is not delayed; core(n0).groups[g0].park_timeout_us = 0
+
+story a watchdog does not protect services with an arbiter (A1)
+	a cluster of two; the cluster has "arbiter = '10.0.0.9';"; add a watchdog of 4s
+	add the group g with (FIP("ip") ", " EXEC("r")); g accepts the risk
+	config_watchdog_enforces(); config_is_group_unenforced(g0)
+
 define a group with a volume and $resource
 	a cluster of three; add a watchdog of 4s
 	add the group g with ("{ name = 'vr'; type = 'volume'; volume = 'v'; }, " $resource)
@@ -262,6 +284,12 @@ story site settings with etcd
 	# The wait also includes a margin for clock drift.
 	config_site_takeover_wait_us() > (10s + timing.stall_timeout_us)
 	core(n0).site; core(n0).groups[g0].site; not core(n0).site_odd; core(n0).site_lease_us = 10s
+
+story isolation does not enforce the site lease (K18, Z3)
+	a paired site with "lease = '10s'; etcd = [ 'https://192.0.2.20:2379' ];"
+	remove "arbiter = '10.0.0.254';"
+	put ", { name = 'n2'; links = '10.0.0.3'; }" after "'10.0.0.2'; }"
+	not config_isolation_counts(g0); set groups[g0].site=no; config_isolation_counts(g0)
 
 story site settings without etcd
 	a paired site with ""; not config_group_needs_site_lease(g0)

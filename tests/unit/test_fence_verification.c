@@ -222,6 +222,30 @@ TEST(level_fingerprint)
 	assert_true(config_fence_agent_is(device, "fence_x"));
 }
 
+/* A changed device may control another machine, so its verification must not carry over. */
+TEST(any_change_of_a_device_changes_the_fingerprint)
+{
+	static struct config config = {.n_nodes = 1,
+				       .nodes = {{.name = "n1", .fence = {{.n_devices = 1}}}}};
+	char agent[] = "fence_x", other_agent[] = "fence_y", entry[] = "password=a";
+	char *entries[] = {entry, NULL};
+	const struct fence_device_config changed[] = {
+		{.agent = other_agent},
+		{.agent = agent, .cuts = FENCE_CUTS_STORAGE},
+		{.agent = agent, .check_identity = true},
+		{.agent = agent, .parameters = entries},
+		{.agent = agent, .secrets = entries},
+	};
+	uint64_t first;
+
+	config.fencing.devices[0] = (struct fence_device_config){.agent = agent};
+	first = fence_level_fingerprint(&config, 0, 0);
+	EACH (device, changed) {
+		config.fencing.devices[0] = *device;
+		assert_int_not_equal(fence_level_fingerprint(&config, 0, 0), first);
+	}
+}
+
 TEST(slow_device_is_compared_with_the_delays)
 {
 	static struct config config = {

@@ -236,6 +236,30 @@ TEST(concurrent_stops, setup, teardown)
 	assert_footprint_found("10.0.0.7", "verify", "addon");
 }
 
+TEST(unreadable_footprint_file_is_an_error, setup, teardown)
+{
+	static const char *const actions[] = {"before", "after", "verify"};
+
+	/* A loop of links cannot be read, but can be replaced and deleted. */
+	assert_int_equal(symlink("footprint-app", "footprint-app"), 0);
+	EACH (action, actions)
+		assert_int_equal(run_footprint(*action, "app"), FOOTPRINT_ERROR);
+}
+
+TEST(leftover_needs_a_valid_claim_of_another_resource, setup, teardown)
+{
+	assert_no_footprint("before", "app");
+	shell("ip addr add 10.0.0.7/24 dev eth0");
+	assert_no_footprint("after", "app");
+	/* The address is only in the baseline of a resource that starts later. */
+	scratch_write("held/other", "", 0600);
+	assert_no_footprint("before", "other");
+	assert_footprint_found("10.0.0.7", "verify", "app");
+	assert_int_equal(unlink("footprint-other"), 0);
+	assert_int_equal(symlink("footprint-other", "footprint-other"), 0);
+	assert_footprint_found("10.0.0.7", "verify", "app");
+}
+
 TEST(malformed_lines)
 {
 	static const char *const mounts[] = {"", "1 2 3:4 / /a - ext4 /dev/x rw",

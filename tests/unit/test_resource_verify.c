@@ -7,8 +7,10 @@
 #include "lib/resource/internal.h"
 #include "lib/resource/isolation.h"
 #include "lib/resource/ocf.h"
+#include "tests/unit/loop_device.h"
 #include "tests/unit/support.h"
 
+#include <sys/prctl.h>
 #include <sys/socket.h>
 
 /* The ways in which a program can end without an answer. */
@@ -112,4 +114,56 @@ TEST(packet_socket_is_a_leak, scratch_new, scratch_remove)
 	assert_true(fd >= 0);
 	assert_int_equal(inspect_own_process(0), ISOLATION_BYPASSED);
 	assert_has(reason, "has a PACKET socket");
+}
+
+TEST(empty_or_missing_cgroup_is_not_isolated, scratch_new, scratch_remove)
+{
+	_cleanup_close_ int cgroup = open(scratch, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	scratch_write("cgroup.procs", "", 0600);
+	assert_int_equal(isolation_find_leak(cgroup, 0, SHARES_WRITTEN, reason), ISOLATION_EMPTY);
+	assert_int_equal(isolation_find_leak(-1, 0, SHARES_WRITTEN, reason), ISOLATION_EMPTY);
+}
+
+TEST(client_of_a_container_engine_is_a_leak, scratch_new, scratch_remove)
+{
+	static const char *const clients[] = {
+		"docker", "docker-compose", "podman-remote", "nerdctl", "ctr", "kubectl"};
+	char name[16];
+
+	assert_int_equal(prctl(PR_GET_NAME, name), 0);
+	EACH (client, clients) {
+		enum isolation_result result;
+
+		assert_int_equal(prctl(PR_SET_NAME, *client), 0);
+		result = inspect_own_process(0);
+		assert_int_equal(prctl(PR_SET_NAME, name), 0);
+		assert_int_equal(result, ISOLATION_BYPASSED);
+		assert_has(reason, "leaves its work to a container engine");
+	}
+}
+
+static enum isolation_result inspect_with_open_device(const char *path, int mode)
+{
+	_cleanup_close_ int fd = open(path, mode | O_CLOEXEC);
+
+	assert_true(fd >= 0);
+	return inspect_own_process(0);
+}
+
+/* pytest: root */
+TEST(writable_device_is_a_leak, scratch_new, scratch_remove)
+{
+	_cleanup_close_ int holder = -1;
+	const char *disk;
+
+	shell("cd %s && truncate -s 1M disk && printf %%s $($ATTACH disk) >device", scratch);
+	disk = strdupa(scratch_read("device"));
+	holder = open(disk, O_RDONLY | O_CLOEXEC);
+	shell("losetup -d %s", disk); /* The kernel detaches the device when `holder` is closed. */
+	assert_true(holder >= 0);
+	assert_int_not_equal(inspect_with_open_device("/dev/null", O_RDWR), ISOLATION_BYPASSED);
+	assert_int_not_equal(inspect_with_open_device(disk, O_RDONLY), ISOLATION_BYPASSED);
+	assert_int_equal(inspect_with_open_device(disk, O_RDWR), ISOLATION_BYPASSED);
+	assert_has(reason, "can write to the device /dev/loop");
 }
