@@ -7,6 +7,13 @@
  */
 #include "agent/daemon/fence/internal.h"
 
+/* The private header of the core uses two of the daemon's type names. */
+#define fence_job  core_fence_job
+#define pair_state core_pair_state
+#include "agent/core/state.h"
+#undef fence_job
+#undef pair_state
+
 #include "tests/unit/context_fixture.h"
 #include "tests/unit/support.h"
 
@@ -244,6 +251,33 @@ EXECUTOR_TEST(partial_result_is_not_confirmed)
 		assert_done(f, i + 1, RESOURCE_RESULT_FAILED, table[i].says);
 	}
 	assert_int_equal(longest_off_us(f), 0);
+}
+
+/* Returns after the fencing process has confirmed a power-off of n2, whose kernel still answers. */
+static void power_off_answering_kernel(struct fixture *f, uint32_t operation)
+{
+	f->w.host.core->peers[1].responder.paths = 1;
+	request_power_off(f, operation, 0, CONFIRMED);
+	UNTIL (!f->fencing->jobs || f->fencing->jobs->finished.us)
+		run_loop_once(f);
+	assert_int_equal(f->w.queue.n, 0);
+}
+
+/* A device that reports "off" may control another machine (X29). */
+EXECUTOR_TEST(power_off_is_not_confirmed_while_the_kernel_answers)
+{
+	struct core *core = f->w.host.core;
+
+	power_off_answering_kernel(f, 1);
+	core->peers[1].responder.paths = 0;
+	assert_done(f, 1, RESOURCE_RESULT_OK, "why");
+
+	power_off_answering_kernel(f, 2);
+	core->peers[1].verified = true;
+	core->peers[1].responder.stamp = ha_time_add(clock_boottime(), 60 * USEC_PER_SEC);
+	(void)await_core_event(f, CORE_EVENT_FENCE_CHECK);
+	assert_done(f, 2, RESOURCE_RESULT_FAILED, "kernel still answers");
+	assert_int_equal(fence_level_verification(f->fencing, 1, 0), FENCE_TEST_FAILED);
 }
 
 EXECUTOR_TEST(cancel_kills_fence_process)
