@@ -63,9 +63,8 @@ static void start_recorder(const char *state, const char *const *snapshot_names)
 		(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
 		snapshots = snapshot_names;
 		agent_status = json_load_file("tests/golden/cli/node-down.json", 0, NULL);
-		json_object_update_new(json_array_get(json_object_get(agent_status, "nodes"), 0),
-				       json_pack("{s:s, s:s}", "state", state, "down_confirmation",
-						 "not-confirmed"));
+		json_object_set_new(json_array_get(json_object_get(agent_status, "nodes"), 0),
+				    "state", json_string(state));
 		_exit(sd_event_new(&event) < 0 || varlink_server_new(event, &config, &server) < 0 ||
 		      write(calls[1], "", 1) != 1 || sd_event_loop(event) < 0);
 	}
