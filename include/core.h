@@ -427,6 +427,8 @@ enum core_action_type {
 	CORE_ACTION_FENCE_CANCEL,
 	/* Probe a group's floating IPs, and report with CORE_EVENT_ADDRESS_PROBED. */
 	CORE_ACTION_PROBE_ADDRESS,
+	/* Send no more probes for `address_probe.operation`. Its result must still be reported. */
+	CORE_ACTION_PROBE_CANCEL,
 	/*
 	 * Run one I/O cycle on the quorum disk. Always report the result with CORE_EVENT_DISK, even
 	 * if it is late.

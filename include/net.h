@@ -261,6 +261,8 @@ bool net_fip_collect_mac(const struct net *net, const struct net_fip_config *con
 _must_check_ int net_fip_start_query(struct net *net, uint16_t fip,
 				     const struct net_fip_config *config,
 				     const struct net_query *query, ha_time now);
+/* Sends no more probes. The next net_dispatch() ends a running query as NET_QUERY_UNCONFIRMED. */
+void net_fip_cancel_query(struct net *net, uint16_t fip);
 /* The interface that has a floating IP, or that would get it if it were started now. */
 struct net_fip_location {
 	int link;

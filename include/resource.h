@@ -344,6 +344,8 @@ void resources_execute_action(struct resources *resources, const struct core_act
 void resources_abort_stop(struct resources *resources, uint16_t index);
 /* Executes CORE_ACTION_PROBE_ADDRESS. The result is posted as CORE_EVENT_ADDRESS_PROBED. */
 void resources_probe_addresses(struct resources *resources, const struct core_action *action);
+/* Executes CORE_ACTION_PROBE_CANCEL. The probe ends with ADDRESS_PROBE_UNCONFIRMED. */
+void resources_cancel_probe(struct resources *resources, const struct core_action *action);
 /*
  * Reports the result of an operation, for drivers that run no programs. `operation` is the ID from
  * the command, and `result` is an enum resource_result.

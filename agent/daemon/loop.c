@@ -325,6 +325,9 @@ static void execute_core_action(struct agent *agent, const struct core_action *a
 	case CORE_ACTION_PROBE_ADDRESS:
 		resources_probe_addresses(agent->resources, action);
 		break;
+	case CORE_ACTION_PROBE_CANCEL:
+		resources_cancel_probe(agent->resources, action);
+		break;
 	case CORE_ACTION_PING:
 		arbiters_send_control_ping(agent->arbiters, action->ping.operation);
 		break;

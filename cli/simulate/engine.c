@@ -372,6 +372,7 @@ static bool execute_core_action(struct simulator *sim, uint8_t node, const struc
 		break;
 	case CORE_ACTION_RESOURCE_KILL: /* operations never hang here, so ignore it */
 	case CORE_ACTION_FENCE_CANCEL:
+	case CORE_ACTION_PROBE_CANCEL:
 	case CORE_ACTION_LEASE:
 	case CORE_ACTION_DELEGATE:
 	case CORE_ACTION_REPLY:

@@ -62,6 +62,7 @@ struct query_state {
 	 */
 	bool claims;
 	bool disturbed; /* The interface changed during the query, so replies may have been lost. */
+	bool cancelled;
 	unsigned int probes_left;
 	uint64_t gap_us;
 	ha_time at; /* Time of the next probe, or of the end of the query. */

@@ -184,6 +184,14 @@ int net_fip_start_query(struct net *net, uint16_t fip, const struct net_fip_conf
 	return 0;
 }
 
+void net_fip_cancel_query(struct net *net, uint16_t fip)
+{
+	if (fip >= net->fips_used || !net->fips[fip].query.active)
+		return;
+	net->fips[fip].query.cancelled = true;
+	net->fips[fip].query.at = HA_TIME_ZERO;
+}
+
 /*
  * Returns the held floating IP that has this address and this configured interface name, or NULL.
  */

@@ -239,7 +239,9 @@ void fip_query_advance(struct net *net, struct fip *f, ha_time now)
 
 	if (!query->active || !(query->disturbed || ha_time_reached(query->at, now)))
 		return;
-	if (!link || !net_link_is_running(link))
+	if (query->cancelled)
+		finish_query_as_unconfirmed(net, f, "the probe was cancelled");
+	else if (!link || !net_link_is_running(link))
 		finish_query_as_unconfirmed(net, f, "there is no link");
 	else if (!net_link_uses_arp(link))
 		finish_query_as_unconfirmed(net, f, "probing is not possible");

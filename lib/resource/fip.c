@@ -139,6 +139,17 @@ void resources_probe_addresses(struct resources *resources, const struct core_ac
 			  n ? "" : "none of the floating IPs can be probed");
 }
 
+void resources_cancel_probe(struct resources *resources, const struct core_action *action)
+{
+	const struct resource_context *ctx = resources_get_context(resources);
+	const struct probe_table *all = resources_get_driver_state(resources, &resource_fip);
+
+	for (uint16_t number = 0; number < NET_FIPS_MAX; number++)
+		if (all->by_number[number] &&
+		    all->by_number[number]->operation == action->address_probe.operation)
+			net_fip_cancel_query(ctx->net, number);
+}
+
 /* Adds the reply for one floating IP (NET_EVENT_QUERY_DONE) to the result for its group. */
 static void on_probe_reply(struct resources *resources, const struct net_event *event)
 {

@@ -170,9 +170,10 @@ static void finish_address_probe(struct world *w, struct node *n, unsigned int g
 			  result == ADDRESS_PROBE_NO_REPLY ? NULL : "02:00:00:00:00:01"}};
 
 	sim_trace(w, n->id, "asked   for g%u%s: %s", group, q->claim ? ", claims it" : "",
-		  result == ADDRESS_PROBE_NO_REPLY  ? "nobody answers"
-		  : result == ADDRESS_PROBE_REPLIED ? "answered"
-						    : "claimed by others");
+		  result == ADDRESS_PROBE_NO_REPLY	? "nobody answers"
+		  : result == ADDRESS_PROBE_REPLIED	? "answered"
+		  : result == ADDRESS_PROBE_UNCONFIRMED ? "cancelled"
+							: "claimed by others");
 	q->operation = 0;
 	node_post_event(w, n, &event);
 }
@@ -228,6 +229,13 @@ void sim_arbiter_start_probe(struct world *w, struct node *n, const struct core_
 					   .started_at = w->now,
 					   .ends_at = w->now + action->address_probe.wait_us};
 	advance_address_probe(w, n, action->address_probe.group);
+}
+
+void sim_arbiter_cancel_probe(struct world *w, struct node *n, uint32_t operation)
+{
+	for (unsigned int g = 0; g < w->s->config.n_groups; g++)
+		if (w->arbiter.address_probe[n->id][g].operation == operation)
+			finish_address_probe(w, n, g, ADDRESS_PROBE_UNCONFIRMED);
 }
 
 void sim_arbiter_on_probe_event(struct world *w, struct node *n, const struct sim_event *e)

@@ -95,6 +95,7 @@ bool sim_arbiter_both_nodes_up(const struct world *w);
 void sim_arbiter_send_ping(struct world *w, struct node *n, uint32_t operation);
 void sim_arbiter_on_ping_event(struct world *w, struct node *n, const struct sim_event *e);
 void sim_arbiter_start_probe(struct world *w, struct node *n, const struct core_action *action);
+void sim_arbiter_cancel_probe(struct world *w, struct node *n, uint32_t operation);
 void sim_arbiter_on_probe_event(struct world *w, struct node *n, const struct sim_event *e);
 /*
  * Checks for double owners, in place of the usual check of I1. Call whenever a resource may have

@@ -164,6 +164,9 @@ static void execute_action(struct world *w, struct node *n, const struct core_ac
 	case CORE_ACTION_PROBE_ADDRESS:
 		sim_arbiter_start_probe(w, n, a);
 		break;
+	case CORE_ACTION_PROBE_CANCEL:
+		sim_arbiter_cancel_probe(w, n, a->address_probe.operation);
+		break;
 	case CORE_ACTION_PING:
 		sim_arbiter_send_ping(w, n, a->ping.operation);
 		break;

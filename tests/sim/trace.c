@@ -140,6 +140,7 @@ static void trace_core_action(struct world *w, const struct node *n, const struc
 		trace_device_action(w, n, a);
 		break;
 	case CORE_ACTION_PROBE_ADDRESS:
+	case CORE_ACTION_PROBE_CANCEL:
 	case CORE_ACTION_SITE:
 	case CORE_ACTION_DELEGATE: /* traced by sim_bpf_update_delegations() */
 	default:

@@ -34,6 +34,9 @@ struct node {
 	bool arbiter;			   /* the arbiter replies to this node */
 	bool runs, stuck; /* whether the resource runs, and whether stopping it fails */
 	unsigned int asked, claims;
+	bool cancelled; /* whether the pending address probe was cancelled */
+	/* starts during a claim of the peer, at which a real duplicate address check fails (G24) */
+	unsigned int contested_starts;
 	struct heartbeat_header queued; /* a delayed heartbeat, saved by queue_heartbeat() */
 	struct group_observed queued_actual;
 	struct group_desired queued_intent;
@@ -47,6 +50,11 @@ static struct pair {
 } pair, *const w = &pair;
 
 static void take(struct node *n, const struct core_event *event);
+
+static bool is_claiming(const struct node *n)
+{
+	return n && n->ask.address_probe.operation && n->ask.address_probe.claim && !n->cancelled;
+}
 
 static void carry_out(struct node *n, const struct core_action *a)
 {
@@ -67,6 +75,7 @@ static void carry_out(struct node *n, const struct core_action *a)
 	case CORE_ACTION_RESOURCE_STOP:
 		stuck = n->stuck && a->type == CORE_ACTION_RESOURCE_STOP;
 		n->runs = stuck || a->type == CORE_ACTION_RESOURCE_START;
+		n->contested_starts += n->runs && is_claiming(n->other);
 		e.type = CORE_EVENT_RESOURCE_DONE;
 		e.resource_done.operation = a->resource.operation;
 		e.resource_done.result = stuck ? RESOURCE_RESULT_FAILED : RESOURCE_RESULT_OK;
@@ -89,6 +98,13 @@ static void carry_out(struct node *n, const struct core_action *a)
 		n->answer_at = ha_time_add(n->now, a->address_probe.wait_us);
 		n->asked++;
 		n->claims += a->address_probe.claim;
+		n->cancelled = false;
+		break;
+	case CORE_ACTION_PROBE_CANCEL:
+		assert_int_equal(a->address_probe.operation, n->ask.address_probe.operation);
+		assert_false(n->cancelled);
+		n->cancelled = true;
+		n->answer_at = n->now;
 		break;
 	case CORE_ACTION_PING:
 		if (n->arbiter && n->passing && ++n->pings % n->passing == 0)
@@ -116,6 +132,8 @@ static void take(struct node *n, const struct core_event *event)
 
 static enum address_probe_result ask_others(const struct node *n)
 {
+	if (n->cancelled)
+		return ADDRESS_PROBE_UNCONFIRMED;
 	if (n->other && n->other->runs)
 		return ADDRESS_PROBE_REPLIED;
 	return n->ask.address_probe.claim ? n->claimed : n->result;

@@ -62,6 +62,13 @@ story the higher-ranked node wins simultaneous claims (A6)
 	for n,does in n0,serves n1,waits
 		$n starts alone; the claims of $n get CLAIMED; $n runs for 3s; $n $does
 
+story a claim ends before the peer can start the address in a common view (A6)
+	for alone,returns in n1,n0 n0,n1
+		for delay in 0..1300ms/20ms
+			$alone starts alone; $alone runs for $delay; $returns catches up with $alone
+			start $returns; they hear each other; wait 2s
+			n0.contested_starts = 0; n1.contested_starts = 0; (n0.runs + n1.runs) = 1
+
 story a lone owner probes its address, and the lower-ranked of two owners stops (A8)
 	for n,does in n0,serves n1,waits
 		$n starts alone; $n runs for 2s; $n serves

@@ -493,6 +493,7 @@ static void execute_action(struct world *w, uint8_t i, const struct core_action 
 	 * two nodes.
 	 */
 	case CORE_ACTION_PROBE_ADDRESS:
+	case CORE_ACTION_PROBE_CANCEL:
 		assert_true(w->config.arbiter);
 		break;
 	case CORE_ACTION_TYPE_COUNT_:

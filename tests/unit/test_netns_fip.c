@@ -498,6 +498,19 @@ static void on_network_changed(bool, void *)
 {
 }
 
+static uint8_t await_probe_result(struct netns_fixture *w, struct resources *resources,
+				  uint32_t operation)
+{
+	UNTIL (n_events > 0) {
+		(void)readable(net_fd(w->net), 10);
+		net_dispatch(w->net, clock_boottime());
+		resources_dispatch_events(resources);
+	}
+	assert_int_equal(n_events, 1);
+	assert_int_equal(last_event.asked.operation, operation);
+	return last_event.asked.result;
+}
+
 /* Probes the addresses of group 0 and returns the single result. */
 static uint8_t probe_group(struct netns_fixture *w, struct resources *resources, uint32_t operation)
 {
@@ -508,14 +521,29 @@ static uint8_t probe_group(struct netns_fixture *w, struct resources *resources,
 
 	n_events = 0;
 	resources_probe_addresses(resources, &action);
-	UNTIL (n_events > 0) {
-		(void)readable(net_fd(w->net), 10);
+	return await_probe_result(w, resources, operation);
+}
+
+/* Claims the addresses of group 0 as `operation`, and cancels the operation `cancelled`. */
+static uint8_t cancel_claim(struct netns_fixture *w, struct resources *resources,
+			    uint32_t operation, uint32_t cancelled)
+{
+	struct core_action action = {
+		.type = CORE_ACTION_PROBE_ADDRESS,
+		.address_probe = {.operation = operation, .claim = true, .wait_us = PROBE_WAIT_US}};
+
+	n_events = 0;
+	resources_probe_addresses(resources, &action);
+	action.type = CORE_ACTION_PROBE_CANCEL;
+	action.address_probe.operation = cancelled;
+	resources_cancel_probe(resources, &action);
+	if (operation == cancelled) {
+		/* The query ends at once, and not when its next probe is due. */
 		net_dispatch(w->net, clock_boottime());
 		resources_dispatch_events(resources);
+		assert_int_equal(n_events, 1);
 	}
-	assert_int_equal(n_events, 1);
-	assert_int_equal(last_event.asked.operation, operation);
-	return last_event.asked.result;
+	return await_probe_result(w, resources, operation);
 }
 
 /*
@@ -549,6 +577,8 @@ FIP_TEST(group_probe_takes_worst_result)
 	host.config = config;
 	assert_int_equal(resources_new(&host, "/tmp", &resources), 0);
 	assert_int_equal(probe_group(w, resources, 7), ADDRESS_PROBE_NO_REPLY);
+	assert_int_equal(cancel_claim(w, resources, 20, 21), ADDRESS_PROBE_NO_REPLY);
+	assert_int_equal(cancel_claim(w, resources, 22, 22), ADDRESS_PROBE_UNCONFIRMED);
 	add_remote_address(w, V6);
 	assert_int_equal(probe_group(w, resources, 8), ADDRESS_PROBE_REPLIED);
 	assert_string_equal(last_event.asked.text, RIGHT_MAC);

@@ -326,6 +326,15 @@ static bool would_place_group_locally(const struct core *c, uint16_t group)
 }
 
 /*
+ * Returns whether the peer may install a common view at any moment and start groups in it. Its
+ * check for duplicate addresses would fail if it received a claim from this node (A6, G24).
+ */
+static bool has_accepted_common_view(const struct core *c)
+{
+	return node_mask_has(local_hb(c)->accepted.members, core_pair_peer(c));
+}
+
+/*
  * Returns whether the next probe round should announce the takeover (a claim round). That is the
  * case if one more valid round would let this node take over a group of `set` (A6).
  */
@@ -335,7 +344,7 @@ static bool is_address_claim_due(const struct core *c, enum probe_set set)
 	bool free;
 
 	if (!local_hb(c)->startup_done || !arbiter_in_single_node_view(c) ||
-	    !is_set_ready_to_probe(c, set))
+	    has_accepted_common_view(c) || !is_set_ready_to_probe(c, set))
 		return false;
 	free = peer_holds_nothing(c);
 	if (down_get_confirmation(c, core_pair_peer(c), &at) == DOWN_UNCONFIRMED &&
@@ -410,6 +419,19 @@ static void begin_probe_round(struct core *c, enum probe_set set, bool claim)
 	core_emit_action(c, CORE_ACTION_PING)->ping.operation = round->operation;
 }
 
+static void cancel_claim(struct core *c)
+{
+	struct probe_round *round = &c->arbiter.probing.round;
+	uint32_t operation = round->target < c->cfg.n_groups
+				     ? c->groups.entries[round->target].address_probe.operation
+				     : 0;
+
+	round->claim = false;
+	round->spoiled = true;
+	if (operation)
+		core_emit_action(c, CORE_ACTION_PROBE_CANCEL)->address_probe.operation = operation;
+}
+
 static bool awaits_probe_result(const struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
@@ -423,6 +445,8 @@ static void schedule_probe_rounds(struct core *c)
 {
 	struct probing *p = &c->arbiter.probing;
 
+	if (p->round.operation && p->round.claim && has_accepted_common_view(c))
+		cancel_claim(c);
 	if (!p->round.operation && p->count[PROBE_SET_NONE].members == c->cfg.n_groups)
 		return;
 	if (!p->round.operation && ha_time_reached(p->next_round, c->now)) {
