@@ -255,10 +255,13 @@ def take_snapshot(c, node, snapshot):
     """Copies the data directory of a frozen server. Returns False if the copy took so long that
     Holdfast replaced the server, because such a copy mixes two states, unlike any real snapshot.
     """
-    shutil.rmtree(snapshot, ignore_errors=True)
+    # A negative window makes rsync compare the nanoseconds of the modification times too.
+    copy = ('rsync', '--archive', '--delete', '--modify-window=-1', f'{c.data(node)}/', snapshot)
+    # Most files are copied while the server runs, so that it is frozen only briefly.
+    sh(*copy, check=False)  # Temporary files may vanish.
     c.send(node, 'postgres', signal.SIGSTOP)
     postmaster = c.postmaster(node)
-    sh('cp', '-a', c.data(node), snapshot, check=False)  # Temporary files may vanish.
+    sh(*copy, check=False)
     survived = postmaster in c.find_processes(node, 'postgres')
     c.send(node, 'postgres', signal.SIGCONT)
     c.settle()
