@@ -163,6 +163,15 @@ static void await_end(struct fixture *f)
 	f->n_ends = 0;
 }
 
+/* Reloads the unchanged configuration, and discards the resulting events and device checks. */
+static void reload_fencing(struct fixture *f)
+{
+	fencing_reload(f->fencing);
+	while (f->w.queue.n > 0)
+		(void)await_core_event(f, CORE_EVENT_FENCE_CHECK);
+	f->fencing->check_at[0] = f->fencing->check_at[1] = HA_TIME_NEVER;
+}
+
 /* ---- requests from the core ---- */
 
 /* Requests a fence action against the other node. */
@@ -673,6 +682,39 @@ EXECUTOR_TEST(core_request_preempts_manual_one)
 	assert_int_equal(submit_manual_request(f, FENCE_OP_ON, 1), -EBUSY);
 }
 
+/* A node that was reset or power-cycled runs again, so the core must not count it as off (X12). */
+EXECUTOR_TEST(manual_reset_and_cycle_confirm_nothing)
+{
+	assert_true(run_manual_request(f, FENCE_OP_RESET, END("done", "unknown")));
+	assert_true(run_manual_request(f, FENCE_OP_CYCLE, END("done", "on")));
+	assert_int_equal(f->w.queue.n, 0);
+}
+
+/* After a reload, the level that has switched may not be the level that is trusted (X20). */
+EXECUTOR_TEST(manual_off_across_a_reload_confirms_nothing)
+{
+	set_fence_script(f, CONFIRMED);
+	assert_int_equal(submit_manual_request(f, FENCE_OP_OFF, 1), 0);
+	reload_fencing(f);
+	await_end(f);
+	assert_false(f->end.ok);
+	assert_int_equal(f->w.queue.n, 0);
+}
+
+EXECUTOR_TEST(request_that_waited_for_an_unverified_manual_off_fails)
+{
+	set_verification(f, FENCE_UNVERIFIED);
+	f->w.host.core->peers[1].responder.paths = 1;
+	set_fence_script(f, CONFIRMED);
+	assert_int_equal(submit_manual_request(f, FENCE_OP_OFF, 1), 0);
+	UNTIL (f->fencing->jobs->finished.us)
+		run_loop_once(f);
+	request_fence_action(f, 5, 0, FENCE_COMMAND_OFF);
+	f->w.host.core->peers[1].responder.paths = 0;
+	await_done(f, 5, RESOURCE_RESULT_FAILED);
+	assert_log("n1 n2 1 off\n");
+}
+
 /* ---- power readings while a fence request is delayed ---- */
 
 static void configure_even_split(struct fixture *f)
@@ -765,6 +807,78 @@ EXECUTOR_TEST(ambiguous_reading_is_not_used)
 	assert_false(has_pending_timer(f));
 }
 
+/* A node that is cut off from its storage still runs (X10a). */
+EXECUTOR_TEST(storage_device_is_not_read)
+{
+	f->config.fencing.devices[0].cuts = FENCE_CUTS_STORAGE;
+	set_fence_script(f, END("done", "off"));
+	fencing_on_fence_delayed(f->fencing, 1);
+	assert_null(f->fencing->jobs);
+}
+
+static void assert_reading_confirms_nothing(struct fixture *f, const char *script)
+{
+	set_fence_script(f, script);
+	fencing_on_fence_delayed(f->fencing, 1);
+	await_jobs(f);
+	assert_int_equal(f->w.queue.n, 0);
+}
+
+EXECUTOR_TEST(failed_or_unknown_reading_is_not_off)
+{
+	assert_reading_confirms_nothing(f, FAILED);
+	assert_reading_confirms_nothing(f, END("done", "unknown"));
+	assert_reading_confirms_nothing(f, END("done", "off") "exit 1\n");
+}
+
+EXECUTOR_TEST(reading_across_a_reload_confirms_nothing)
+{
+	set_fence_script(f, END("done", "off"));
+	fencing_on_fence_delayed(f->fencing, 1);
+	reload_fencing(f);
+	await_jobs(f);
+	assert_int_equal(f->w.queue.n, 0);
+}
+
+static void read_off_early(struct fixture *f)
+{
+	configure_even_split(f);
+	set_fence_script(f, END("done", "off"));
+	fencing_on_peer_late(f->fencing, 1);
+	await_jobs(f);
+	assert_true(f->fencing->early[1].off);
+}
+
+/* An early "off" counts only if nothing was received from the target since it began (X10a). */
+EXECUTOR_TEST(heartbeat_invalidates_early_reading)
+{
+	read_off_early(f);
+	f->w.host.core->now = clock_boottime();
+	f->w.host.core->peers[1].silence_us = 0;
+	assert_reading_confirms_nothing(f, END("done", "on"));
+}
+
+EXECUTOR_TEST(reply_of_the_kernel_invalidates_early_reading)
+{
+	read_off_early(f);
+	f->w.host.core->peers[1].responder.stamp = clock_boottime();
+	assert_reading_confirms_nothing(f, END("done", "on"));
+}
+
+EXECUTOR_TEST(restart_invalidates_early_reading)
+{
+	read_off_early(f);
+	f->w.host.core->peers[1].header.incarnation++;
+	assert_reading_confirms_nothing(f, END("done", "on"));
+}
+
+EXECUTOR_TEST(reload_invalidates_early_reading)
+{
+	read_off_early(f);
+	reload_fencing(f);
+	assert_reading_confirms_nothing(f, END("done", "on"));
+}
+
 /* ---- powering on again ---- */
 
 static const char *power_on_failure_text(const struct fixture *f)
@@ -813,6 +927,41 @@ EXECUTOR_TEST(on_waits_for_repeated_off)
 	assert_has(power_on_failure_text(f), "postponed");
 	switch_on_now(f);
 	assert_log("n1 n2 1 off\nn1 n2 1 off\nn1 n2 1 on\n");
+}
+
+static void assert_due_power_on_is_dropped(struct fixture *f)
+{
+	set_fence_script(f, END("done", "on"));
+	f->fencing->on_at[1] = clock_boottime();
+	fencing_run_timers(f->fencing, clock_boottime());
+	assert_null(f->fencing->jobs);
+	assert_false(has_pending_timer(f));
+}
+
+/* A technician may be working on the machine (X7b). */
+EXECUTOR_TEST(node_confirmed_by_an_administrator_stays_off)
+{
+	f->w.host.core->quorum.admin_confirmed = node_bit(1);
+	assert_due_power_on_is_dropped(f);
+}
+
+EXECUTOR_TEST(node_stays_off_in_maintenance_mode)
+{
+	f->w.host.core->desired.cluster.mode = CLUSTER_SUSPENDED;
+	assert_due_power_on_is_dropped(f);
+}
+
+EXECUTOR_TEST(node_stays_off_while_it_is_fenced)
+{
+	f->w.host.core->fencing.jobs[1].state = FENCE_RUNNING;
+	assert_due_power_on_is_dropped(f);
+}
+
+/* Only the fenced node knows that it has nothing left to write (X14). */
+EXECUTOR_TEST(storage_access_of_a_peer_is_never_restored)
+{
+	f->config.fencing.devices[0].cuts = FENCE_CUTS_STORAGE;
+	assert_due_power_on_is_dropped(f);
 }
 
 /* ---- self-fencing ---- */

@@ -151,6 +151,20 @@ TEST(no_retry_while_node_is_member, setup, teardown)
 	assert_false(is_retry_scheduled(f));
 }
 
+TEST(scheduled_retry_is_dropped_in_a_later_incarnation, setup, teardown)
+{
+	struct fixture *f = *state;
+
+	step_core(f, CORE_EVENT_LEAVE);
+	reboot_node(f);
+	wait_for_jobs(f);
+	assert_true(is_retry_scheduled(f));
+	f->power.incarnation--; /* The node has been started again since the reboot was ordered. */
+	power_retry_if_due(&f->power, power_deadline(&f->power));
+	assert_int_equal(proc_jobs_count_running(f->w.host.jobs), 0);
+	assert_false(is_retry_scheduled(f));
+}
+
 /* ---- holdfastd --power, without logind and with writes to a volume blocked ---- */
 
 #define REBOOTED 42
