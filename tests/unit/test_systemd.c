@@ -58,7 +58,9 @@ struct fixture {
 	unsigned int lost;
 	/* State of a unit that is isolated by the lease filter. */
 	const char *trigger, *program;
-	bool overrides_filter; /* another drop-in removes the filter program */
+	bool overrides_filter;	  /* another drop-in removes the filter program */
+	const char *other_filter; /* the program that this drop-in sets instead, or NULL */
+	bool hides_triggers;
 	unsigned int reloads;
 	/* Work that outlasts the unit. */
 	const char *cgroup, *part_state; /* `part_state` is NULL if PART does not exist. */
@@ -167,7 +169,7 @@ static void reload_drop_in(struct fixture *w)
 		       "\nRestrictAddressFamilies=~AF_PACKET AF_XDP ");
 
 	w->reloads++;
-	w->program = named && !w->overrides_filter ? PROGRAM : NULL;
+	w->program = named && !w->overrides_filter ? PROGRAM : w->other_filter;
 }
 
 #define is_call(m, member) sd_bus_message_is_method_call(m, NULL, member)
@@ -205,7 +207,8 @@ static int on_call(sd_bus_message *m, void *userdata, sd_bus_error *)
 			return sd_bus_reply_method_return(m, "v", "s", w->part_state);
 		assert_string_equal(sd_bus_message_get_path(m), UNIT_PATH);
 		assert_true(sd_bus_message_read(m, "ss", &interface, &property) >= 0);
-		if (w->behaviour == JOB_DENIED)
+		if (w->behaviour == JOB_DENIED ||
+		    (w->hides_triggers && strcmp(property, "TriggeredBy") == 0))
 			return sd_bus_reply_method_errorf(m, SD_BUS_ERROR_ACCESS_DENIED, "Denied");
 		if (w->cgroup && strcmp(property, "ControlGroup") == 0)
 			return sd_bus_reply_method_return(m, "v", "s", w->cgroup);
@@ -568,7 +571,29 @@ UNIT_TEST(start_fails_without_isolation)
 	w->trigger = "web.path";
 	w->overrides_filter = true;
 	run_isolated(w, false, RESOURCE_RESULT_FAILED, "it already sets other IP filters");
+	w->other_filter = "/sys/fs/bpf/firewall";
+	run_isolated(w, false, RESOURCE_RESULT_FAILED, "it already sets other IP filters");
 	assert_int_equal(w->jobs, 0);
+}
+
+UNIT_TEST(isolation_fails_if_the_triggers_are_unknown)
+{
+	w->hides_triggers = true;
+	run_isolated(w, false, RESOURCE_RESULT_FAILED, "cannot query the triggers");
+}
+
+UNIT_TEST(isolation_fails_if_the_drop_in_cannot_be_written)
+{
+	w->program = PROGRAM;
+	scratch_write(UNIT ".d", "", 0644);
+	assert_int_equal(systemd_start_isolated_unit(w->systemd, 1, UNIT, PROGRAM, true), -ENOTDIR);
+}
+
+UNIT_TEST(isolation_drop_in_sets_private_mounts)
+{
+	assert_int_equal(systemd_start_isolated_unit(w->systemd, 1, UNIT, PROGRAM, true), 0);
+	wait_for_completions(w, 1);
+	assert_has(scratch_read(UNIT ".d/50-holdfast.conf"), "\nPrivateMounts=yes\n");
 }
 
 TEST(writable_network_mounts_are_detected)
