@@ -61,6 +61,14 @@ static void attach_to_unit(enum bpf_attach_type direction)
 	(void)close(fd);
 }
 
+static bool child_cgroup_may_override(enum bpf_attach_type direction)
+{
+	__u32 flags = 0, n = 0;
+
+	assert_int_equal(bpf_prog_query(unit.cgroup, direction, 0, &flags, NULL, &n), 0);
+	return flags & BPF_F_ALLOW_OVERRIDE;
+}
+
 static int is_filtered(struct bpf_net_fixture *k, int cgroup)
 {
 	assert_int_equal(hb_bpf_pin_unit_filter(k->kernel, unit.program, k->error), 0);
@@ -158,6 +166,8 @@ KERNEL_TEST(write_without_lease_is_never_delivered)
 	renew_cgroup();
 	assert_int_equal(hb_bpf_pin_unit_filter(k->kernel, unit.program, k->error), 0);
 	assert_int_equal(hb_bpf_attach_unit_filter(unit.program, unit.cgroup), 0);
+	assert_false(child_cgroup_may_override(BPF_CGROUP_INET_INGRESS));
+	assert_false(child_cgroup_may_override(BPF_CGROUP_INET_EGRESS));
 	set_lease_duration(k, 2, LONG_US);
 	closed = connect_from_unit(listener, &server[0]);
 	open = connect_from_unit(listener, &server[1]);
@@ -201,8 +211,9 @@ KERNEL_TEST(filter_survives_agent_restart)
 {
 	renew_cgroup();
 	assert_int_equal(hb_bpf_pin_unit_filter(k->kernel, unit.program, k->error), 0);
-	attach_to_unit(BPF_CGROUP_INET_INGRESS);
 	attach_to_unit(BPF_CGROUP_INET_EGRESS);
+	assert_int_equal(is_filtered(k, unit.cgroup), 0);
+	attach_to_unit(BPF_CGROUP_INET_INGRESS);
 	k->kernel = hb_bpf_free(k->kernel);
 	start_datapath(k, KW_INC + 1);
 	assert_int_equal(is_filtered(k, unit.cgroup), 1);

@@ -145,9 +145,17 @@ KERNEL_TEST(hot_restart_keeps_lease)
 	k->kernel = hb_bpf_free(k->kernel);
 	k->config.resume_incarnation++; /* another incarnation */
 	assert_int_equal(try_load_datapath(k), -ESTALE);
+	/* The floating IPs are still configured, so the lease filter must stay. */
+	assert_true(attached_program_id("left", true) > 0);
 	k->config.resume_incarnation = 0;
 	assert_int_equal(try_load_datapath(k), 0);
 	assert_false(read_datapath_lease(k).valid);
+	/* The right incarnation cannot resume either after its lease has expired. */
+	hb_bpf_set_incarnation(k->kernel, KW_INC);
+	hb_bpf_set_lease(k->kernel, 5, (ha_time){1}, 3, 3);
+	k->kernel = hb_bpf_free(k->kernel);
+	k->config.resume_incarnation = KW_INC;
+	assert_int_equal(try_load_datapath(k), -ESTALE);
 }
 
 static unsigned int count_protected_addresses(struct bpf_net_fixture *k)
