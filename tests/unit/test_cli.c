@@ -309,6 +309,35 @@ static void check_disk_commands(void)
 	unlink(program);
 }
 
+/* Only --force may overwrite a disk that has data, and a query must not write. */
+static void check_disk_commands_ask_for_no_more_than_was_typed(void)
+{
+	static const char *const rows[][2] = {
+		{"disk init /dev/x --name q --cluster c",
+		 "holdfast: init device=/dev/x name=q cluster=c\n"},
+		{"disk wipe /dev/x", "holdfast: wipe device=/dev/x\n"},
+		{"disk status /dev/x", "holdfast: status device=/dev/x\n"},
+		{"disk dump /dev/x", "holdfast: dump device=/dev/x\n"},
+	};
+	char program[160], text[512];
+	FILE *f;
+
+	snprintf(program, sizeof(program), "%s/holdfast-disk", directory);
+	f = fopen(program, "w");
+	assert_non_null(f);
+	fputs("#!/bin/sh\n"
+	      "printf '{\"error\": {\"name\": \"Echo\", \"message\": \"%s\"}}' \"$*\"\n"
+	      "exit 1\n",
+	      f);
+	fclose(f);
+	assert_int_equal(chmod(program, 0755), 0);
+	for (size_t i = 0; geteuid() == 0 && i < sizeof rows / sizeof *rows; i++) {
+		assert_int_equal(run_copied_binary(rows[i][0], text, sizeof(text)), CLI_FAILED);
+		assert_string_equal(text, rows[i][1]);
+	}
+	unlink(program);
+}
+
 TEST(helper_programs_get_arguments)
 {
 	char self[PATH_MAX] = "", program[160], tool[160], command[PATH_MAX + 200], text[512];
@@ -351,6 +380,7 @@ TEST(helper_programs_get_arguments)
 	snprintf(program, sizeof(program), "%s/holdfast", directory);
 	check_stop_predictions(tool);
 	check_disk_commands();
+	check_disk_commands_ask_for_no_more_than_was_typed();
 	unlink(tool);
 	unlink(program);
 }

@@ -3,8 +3,11 @@
  * Tests the commands that change the cluster, their confirmation prompts, and their permission
  * checks.
  */
+#include "cli/call.h"
+#include "include/status.h"
 #include "tests/unit/as_root.h"
 #include "tests/unit/cli_fixture.h"
+#include "tests/unit/fake.h"
 
 #include <fcntl.h>
 #include <grp.h>
@@ -188,6 +191,36 @@ TEST(confirmation_on_terminal)
 				 "Reset node beta? [y/N] ");
 	check_prompt_on_terminal("fence cycle beta", "\x04", CLI_FAILED, "",
 				 "Cycle the power of node beta? [y/N] ");
+}
+
+static bool beta_answers; /* on the network, according to FenceStatus */
+
+__typeof__(call_read_only_method) __real_call_read_only_method;
+
+FAKE(json_t *, call_read_only_method)(struct cli *cli, const char *method)
+{
+	json_t *reply = __real_call_read_only_method(cli, method);
+
+	if (beta_answers && strcmp(method, "FenceStatus") == 0)
+		json_object_set_new(field_find_by_name(reply, "nodes", "beta"), "alive",
+				    json_true());
+	return reply;
+}
+
+TEST(fence_confirm_asks_again_if_the_node_answers)
+{
+	static const char line[] = "fence confirm beta --i-checked-that-it-is-off";
+	static const char done[] = "beta: manually confirmed off\n";
+
+	agent_start("healthy");
+	check_prompt_on_terminal(line, "n\n", CLI_OK, done, "");
+	beta_answers = true;
+	check_prompt_on_terminal(line, "n\n", CLI_FAILED, "", "Do you still want to confirm");
+	check_prompt_on_terminal(line, "y\n", CLI_OK, done, "probably powered on");
+	check_prompt_on_terminal("fence confirm beta", "y\n", CLI_USAGE, "", "needs --i-checked");
+	/* Without a terminal it only warns, or forged packets could block a failover. */
+	expect_cli(line, CLI_OK, done, "probably powered on");
+	beta_answers = false;
 }
 
 /* pytest: root */
