@@ -1,0 +1,305 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * What `holdfast service add`, `remove`, `check` and `sync` do to the cluster, and in which order
+ * (docs/design/applications.md). The service runs on n1, and the witness n3 is offline. The daemon,
+ * the steps on the nodes, the plans and the clock are faked.
+ */
+#include "cli/call.h"
+#include "cli/commands/config.h"
+#include "cli/service/service.h"
+#include "tests/unit/action_log.h"
+#include "tests/unit/cli_fixture.h"
+#include "tests/unit/fake.h"
+
+#include <poll.h>
+
+#define ADD "service add app --address 10.0.0.100/24"
+
+static struct cluster {
+	/*
+	 * Changes to the default outputs, as {"NODE STEP": FIELDS}. null means no reply. `later`
+	 * applies when the configuration has changed.
+	 */
+	const char *outputs, *later;
+	const char *plan;	  /* changes to the default plan, as an object */
+	const char *event;	  /* the name of the group's only event */
+	const char *volume;	  /* the fields of a volume that was created for the service */
+	bool copy_is_complete;	  /* on that volume */
+	bool has_leak;		  /* the group had one before the command */
+	const char *edited_after; /* the action after which the administrator edits the file */
+	const char *failing_text; /* `config apply` fails for this configuration */
+	enum cli_exit failure;	  /* with this exit code */
+} cluster;
+
+static const char *config_text = "old";
+static ha_time now = {USEC_PER_SEC};
+
+FAKE(ha_time, clock_boottime)(void)
+{
+	return now;
+}
+
+__typeof__(poll) __real_poll;
+
+FAKE(int, poll)(struct pollfd *fds, nfds_t n, int timeout_ms)
+{
+	if (n)
+		return __real_poll(fds, n, timeout_ms);
+	now = ha_time_add(now, (uint64_t)timeout_ms * 1000);
+	return 0;
+}
+
+FAKE(void, call_redirect_to_member)(struct cli *, FILE *)
+{
+}
+
+FAKE(json_t *, call_get_status)(struct cli *)
+{
+	return parse_json(format_text(
+		"{'self': 'n1', 'nodes': [{'name': 'n1', 'can_host': true, 'status': 'Online'}, "
+		"{'name': 'n2', 'can_host': true, 'status': 'Online'}, "
+		"{'name': 'n3', 'status': 'Offline'}], "
+		"'groups': [{'name': 'app', 'status': 'Online', 'current': 'n1', "
+		"'nodes': ['n1', 'n2']}], "
+		"'resources': [{'name': 'app-service', 'status': 'Online', 'type': 'systemd', "
+		"'provides': 'app.service', 'group': 'app'}], "
+		"'verdict': {'problems': [{'code': '%s', 'object': 'app'}]}}",
+		cluster.has_leak ? "isolation-leak" : "node-offline"));
+}
+
+static json_t *answer_step(const char *node, const json_t *parameters)
+{
+	const char *step = format_text("%s %s", node, field_get_string(parameters, "step"));
+	const char *outputs = strcmp(config_text, "old") != 0 ? cluster.later : cluster.outputs;
+	json_t *changes = json_object_get(parse_json(outputs ?: "{}"), step);
+	json_t *ids = json_object_get(field_get_object(parameters, "input"), "ids");
+	json_t *output = parse_json(
+		"{'main': 'app.service', 'units': [{'unit': 'app.service'}], 'done': true, "
+		"'load_state': 'loaded', 'allows_private_mounts': true, 'reachable': true, "
+		"'check': {'type': 'tcp'}, 'compared': true}");
+
+	log_action("%s%s", step, ids ? format_text(" %s", format_json(ids)) : "");
+	(void)json_object_update(output, changes);
+	return json_is_null(changes) ? NULL : json_pack("{s:o}", "output", output);
+}
+
+static json_t *list_volumes(void)
+{
+	json_t *volume = parse_json(format_text("{'name': 'data', %s}", cluster.volume ?: "'': 0"));
+	json_t *notes = json_pack("{s:s, s:b}", "unit", cluster.volume ? "app.service" : "other",
+				  "complete", cluster.copy_is_complete);
+
+	(void)json_object_set_new(volume, "notes", json_string(json_dumps(notes, 0)));
+	return json_pack("{s:[o]}", "volumes", volume);
+}
+
+FAKE(json_t *, call_agent)(struct cli *cli, const char *method, json_t *parameters, uint64_t)
+{
+	if (strcmp(method, "UnitStep") == 0)
+		return answer_step(cli->host ?: "n1", parameters);
+	if (strcmp(method, "VolumeList") == 0)
+		return list_volumes();
+	return parse_json(format_text("{'events': [{'name': '%s', 'group': 'app'}, "
+				      "{'name': 'resource-starting', 'resource': 'app-service', "
+				      "'boot_us': 1}, {'name': 'resource-online', "
+				      "'resource': 'app-service', 'boot_us': 2}]}",
+				      cluster.event ?: ""));
+}
+
+/* The text of a plan is the name of its subcommand. */
+FAKE(void, service_make_plan)(struct service *s, const char *subcommand)
+{
+	json_t *plan = parse_json("{'group': 'app', 'resource': 'app-service', 'isolated': true, "
+				  "'resources': {'app.service': 'app-service'}, 'parkable': true, "
+				  "'nodes': ['n1', 'n2'], 'mount_points': []}");
+
+	(void)json_object_update(plan, parse_json(cluster.plan ?: "{}"));
+	(void)json_object_set_new(plan, "text", json_string(subcommand));
+	s->plan = plan;
+	log_action("plan %s %s", subcommand, format_json(s->options));
+}
+
+FAKE(char *, config_fetch_text)(struct cli *)
+{
+	return strdup(config_text);
+}
+
+FAKE(bool, service_is_config_active)(struct cli *, const char *expected)
+{
+	return strcmp(config_text, expected) == 0 &&
+	       !(cluster.edited_after && strstr(actions, cluster.edited_after));
+}
+
+FAKE(json_t *, service_apply_text)
+(struct cli *cli, const char *text, const char *option, enum apply_output)
+{
+	if (strcmp(option ?: "", "--dry-run") == 0)
+		return json_object();
+	log_action("apply %s%s%s", text, option ? " " : "", option ?: "");
+	if (strcmp(text, cluster.failing_text ?: "") == 0) {
+		cli->failure = cluster.failure;
+		return NULL;
+	}
+	config_text = text;
+	return json_object();
+}
+
+FAKE(json_t *, service_run_command)(struct cli *, const char *const words[], FILE *)
+{
+	log_action("%s %s %s", words[0], words[1], words[2]);
+	return json_object();
+}
+
+/* Runs a command that must print `message` as an error, and returns its actions. */
+static const char *run(const char *line, enum cli_exit code, const char *message)
+{
+	clear_actions();
+	expect_cli(line, code, "", message);
+	return actions;
+}
+
+/* ---- service add ---- */
+
+#define RUNS_ON_N1 "{'n1 inspect': {'running': true, 'enabled': true}}"
+#define LEAKS	   "{'n1 inspect': {'leak': 'a raw socket'}}"
+
+TEST(addition_sets_its_keys_although_the_witness_is_offline)
+{
+	cluster = (struct cluster){0};
+	assert_has(run(ADD " --local-data", CLI_OK, ""),
+		   "'local_data': true, 'mode': '', 'mount_point': null, "
+		   "'read_only_shares': true}\napply add-service\n");
+	assert_has(actions, "'checks': {'app.service': {'type': 'tcp'}}");
+	assert_has(actions, "'parkable': true");
+	assert_has(actions, "apply complete-service\n");
+	assert_lacks(run(ADD, CLI_OK, ""), "local_data");
+}
+
+TEST(yes_does_not_choose_the_protection)
+{
+	cluster = (struct cluster){.plan = "{'needs': 'isolate'}"};
+	assert_lacks(run(ADD " --yes", CLI_USAGE, "add --isolate"), "apply");
+	cluster.plan = "{'needs': 'clone'}";
+	assert_lacks(run(ADD " --yes", CLI_USAGE, "add --clone"), "apply");
+}
+
+/* Only new processes get the restrictions on sockets. */
+TEST(running_service_is_restarted_for_its_isolation_after_confirmation)
+{
+	cluster = (struct cluster){.outputs = "{'n1 inspect': {'running': true}}"};
+	assert_lacks(run(ADD, CLI_USAGE, "requires confirmation"), "apply");
+	assert_lacks(run(ADD " --yes --dry-run", CLI_OK, ""), "apply");
+	assert_has(run(ADD " --yes", CLI_OK, ""), "resource restart app-service\n");
+}
+
+/* K18 */
+TEST(service_with_a_leak_or_with_local_data_is_removed_again)
+{
+	static const struct cluster rows[] = {
+		{.later = LEAKS},
+		{.event = "leak-found"},
+		{.later = "{'n1 find-data': {'data': ['/srv/orders']}}"},
+		{.later = "{'n1 find-data': {'restart_policy': 'always'}}"},
+		{.later = "{'n1 find-data': null}"},
+	};
+
+	EACH (row, rows) {
+		cluster = *row;
+		assert_has(run(ADD, CLI_FAILED, "was not added"), "apply old --stop-groups\n");
+	}
+}
+
+TEST(former_instance_starts_only_after_the_cluster_has_given_up_the_service)
+{
+	cluster = (struct cluster){RUNS_ON_N1, LEAKS, .failure = CLI_FAILED};
+	assert_has(run(ADD " --yes", CLI_FAILED, "was not added"),
+		   "apply old --stop-groups\nn1 enable\nn1 start\n");
+	cluster.failing_text = "old";
+	assert_lacks(run(ADD " --yes", CLI_FAILED, "is still configured"), "n1 start");
+}
+
+TEST(former_instance_does_not_start_while_the_addition_may_still_take_effect)
+{
+	cluster = (struct cluster){RUNS_ON_N1, .failing_text = "add-service"};
+	cluster.failure = CLI_TIMEOUT;
+	assert_lacks(run(ADD " --yes", CLI_TIMEOUT, "remain disabled"), "n1 enable");
+	cluster.failure = CLI_FAILED;
+	assert_has(run(ADD " --yes", CLI_FAILED, "did not accept"), "n1 enable");
+}
+
+TEST(undo_keeps_an_earlier_leak_of_the_group)
+{
+	cluster = (struct cluster){.later = LEAKS, .has_leak = true};
+	assert_lacks(run(ADD, CLI_FAILED, "was not added"), "clear-leak");
+}
+
+TEST(concurrent_change_of_the_configuration_is_not_overwritten)
+{
+	cluster = (struct cluster){.edited_after = "plan"};
+	assert_lacks(run(ADD, CLI_FAILED, "has changed meanwhile"), "apply");
+	assert_lacks(run("service remove app --yes", CLI_FAILED, "has changed meanwhile"), "apply");
+	cluster = (struct cluster){.edited_after = "apply", .later = LEAKS};
+	assert_lacks(run(ADD, CLI_FAILED, "is still configured"), "apply old");
+}
+
+/* ---- service remove ---- */
+
+TEST(removal_needs_confirmation_and_stops_the_service)
+{
+	cluster = (struct cluster){0};
+	assert_lacks(run("service remove app", CLI_USAGE, "requires confirmation"), "apply");
+	assert_lacks(run("service remove app --yes --dry-run", CLI_OK, ""), "apply");
+	assert_has(run("service remove app --yes", CLI_OK, ""),
+		   "apply remove-service --stop-groups\n");
+}
+
+TEST(removal_deletes_only_an_unfinished_copy_after_confirmation)
+{
+	cluster = (struct cluster){.volume = "'group': 'data'"};
+	assert_lacks(run("service remove app", CLI_USAGE, "requires confirmation"), "delete");
+	assert_lacks(run("service remove app --yes --dry-run", CLI_OK, ""), "delete");
+	assert_has(run("service remove app --yes", CLI_OK, ""), "volume delete data\n");
+	cluster.copy_is_complete = true;
+	assert_lacks(run("service remove app --yes", CLI_FAILED, "may be outdated"), "delete");
+	cluster.volume = "'group': 'app'";
+	assert_lacks(run("service remove app --yes", CLI_OK, ""), "delete");
+}
+
+/* ---- service check and sync (G16c) ---- */
+
+#define FINDINGS                                                                   \
+	"{'n2 check-standby': {'findings': [{'id': 'plain', 'path': '/etc/app'}, " \
+	"{'id': 'accepted', 'path': '/etc/own', 'accepted': true}, "               \
+	"{'id': 'guessed', 'path': '/etc/shared', 'guessed': true}, {'id': 'package'}]}}"
+
+TEST(sync_copies_accepted_and_guessed_files_only_if_they_are_named)
+{
+	cluster = (struct cluster){.outputs = FINDINGS};
+	assert_string_equal(run("service sync app --yes", CLI_OK, ""),
+			    "n2 check-standby\nn2 sync-standby ['plain']\n");
+	assert_has(run("service sync app /etc --yes", CLI_OK, ""),
+		   "n2 sync-standby ['plain', 'accepted', 'guessed']\n");
+}
+
+TEST(files_are_copied_and_findings_accepted_only_after_confirmation)
+{
+	static const char only_compared[] = "n2 check-standby\n";
+
+	cluster = (struct cluster){.outputs = FINDINGS};
+	assert_string_equal(run("service sync app", CLI_USAGE, "confirmation"), only_compared);
+	assert_string_equal(run("service sync app --yes --dry-run", CLI_OK, ""), only_compared);
+	assert_string_equal(run("service check app --accept", CLI_USAGE, "confirmation"),
+			    only_compared);
+}
+
+TEST(standby_that_was_not_compared_does_not_count_as_equal)
+{
+	static const char *const outputs[] = {"{'n2 check-standby': null}",
+					      "{'n2 check-standby': {'compared': false}}"};
+
+	EACH (output, outputs) {
+		cluster = (struct cluster){.outputs = *output};
+		(void)run("service check app", CLI_FAILED, "cannot compare");
+		(void)run("service sync app --yes", CLI_FAILED, "may still differ");
+	}
+}

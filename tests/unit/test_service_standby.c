@@ -1,0 +1,338 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * The steps that decide which files `holdfast service sync` replaces or removes on a standby
+ * (G16c), and those that ask a container engine. The owner's replies, the list of the local files,
+ * systemd and all commands are faked.
+ */
+#include "cli/service/node/standby.h"
+#include "include/varlink.h"
+#include "tests/unit/action_log.h"
+#include "tests/unit/fake.h"
+#include "tests/unit/step_fixture.h"
+
+#include <systemd/sd-daemon.h>
+
+#define UNIT "hf-test.service"
+
+static struct node {
+	/* The owner's replies to the first call, to the second page and to a look-up, or NULL. */
+	const char *description, *second_page, *look_up;
+	bool too_many_files;
+	const char *command; /* ExecStart= */
+	const char *user;    /* User= */
+	const char *output;  /* of each command; NULL: the command fails */
+} node;
+
+/* The standby has the file "conf". */
+static int setup(void **)
+{
+	node = (struct node){.command = "server", .user = ""};
+	clear_actions();
+	if (scratch_new(NULL) != 0)
+		return -1;
+	scratch_write("conf", "standby\n", 0644);
+	return 0;
+}
+
+/* ---- the surroundings of the steps ---- */
+
+FAKE(int, sd_booted)(void)
+{
+	return 1;
+}
+
+FAKE(sd_bus *, unit_get_bus)(void)
+{
+	return NULL;
+}
+
+FAKE(json_t *, profile_find)(const char *, bool)
+{
+	return NULL;
+}
+
+FAKE(bool, unit_is_running)(const char *)
+{
+	return false;
+}
+
+FAKE(const char *, unit_get_string)(const char *, const char *, const char *property)
+{
+	return strcmp(property, "User") == 0 ? node.user : "";
+}
+
+FAKE(json_t *, unit_get_list)(const char *, const char *, const char *)
+{
+	return json_array();
+}
+
+FAKE(json_t *, unit_list_processes)(const char *)
+{
+	return json_array();
+}
+
+FAKE(json_t *, unit_list_start_words)(const char *)
+{
+	json_t *words = json_array();
+
+	for (char *rest = format_text("%s", node.command), *word; (word = strsep(&rest, " "));)
+		(void)json_array_append_new(words, json_string(word));
+	return words;
+}
+
+FAKE(bool, application_run)(const json_t *, const char *user, uint64_t, bool, char **ret_output)
+{
+	log_action("run as %s", user ?: "root");
+	*ret_output = strdup(node.output ?: "");
+	return node.output;
+}
+
+/* Skips the measurement of the unit's activity. */
+FAKE(int, usleep)(useconds_t)
+{
+	return 0;
+}
+
+FAKE(json_t *, rehearse_start)(const struct standby *, const struct manifest *)
+{
+	return NULL;
+}
+
+FAKE(void, manifest_collect)(const struct standby *, struct manifest *ret)
+{
+	*ret = (struct manifest){.files =
+					 json_pack("{s:{s:s}}", in_scratch("conf"), "type", "file"),
+				 .packages = json_object(),
+				 .truncated = node.too_many_files};
+}
+
+FAKE(json_t *, sync_apply)(const struct standby *, const json_t *changes)
+{
+	for (size_t i = 0; i < json_array_size(changes); i++) {
+		const json_t *change = json_array_get(changes, i);
+
+		log_action("%s %s", field_get_string(change, "action"),
+			   basename(field_get_string(change, "path")));
+	}
+	return json_string("backup");
+}
+
+FAKE(int, varlink_client_connect_host)
+(const char *, const char *, char[VARLINK_HOST_ERROR_SIZE], struct varlink_client **)
+{
+	return 0;
+}
+
+FAKE(int, varlink_client_call)
+(struct varlink_client *, const char *, json_t *parameters, uint64_t, json_t **ret)
+{
+	const json_t *input = field_get_object(parameters, "input");
+	const char *output = json_object_get(input, "paths")	? node.look_up
+			     : json_object_get(input, "offset") ? node.second_page
+								: node.description;
+
+	*ret = output ? json_pack("{s:o}", "output", parse_json(output)) : NULL;
+	return output ? 0 : -ETIMEDOUT;
+}
+
+static json_t *run_standby_step(const json_t *parameters)
+{
+	return standby_run_step(UNIT, field_get_string(parameters, "step"), parameters);
+}
+
+/* The cluster has a disk on the directory "disk". The caller frees the reply. */
+static json_t *run_step(const char *step, const char *input)
+{
+	json_auto_t *parameters =
+		parse_json(format_text("{'step': '%s', 'input': {%s}, 'context': {'owner': 'n1', "
+				       "'state_directory': '%s', 'mount_points': ['%s']}}",
+				       step, input, scratch, in_scratch("disk")));
+	json_t *reply;
+
+	clear_actions();
+	reply = run_step_in_child(run_standby_step, parameters);
+	assert_non_null(reply);
+	return reply;
+}
+
+static const char *run_step_for_text(const char *step, const char *input)
+{
+	json_auto_t *reply = run_step(step, input);
+
+	return format_json(reply);
+}
+
+/* ---- the comparison with the owner ---- */
+
+/* Returns the member of a manifest for the owner's file `name`. */
+static const char *owner_file(const char *name, const char *content)
+{
+	return format_text("'%s': {'type': 'file', 'content': '%s'}", in_scratch(name), content);
+}
+
+static const char *describe_files(const char *files)
+{
+	return format_text("{'fingerprint': 'first', 'files': {%s}}", files);
+}
+
+static const char *compare_files(void)
+{
+	return run_step_for_text("check-standby", "'only_files': true");
+}
+
+/* Returns the input that selects the first finding. */
+static const char *select_first_finding(void)
+{
+	json_auto_t *reply = run_step("check-standby", "'only_files': true");
+	const json_t *finding = json_array_get(field_get_array(reply, "findings"), 0);
+
+	assert_non_null(finding);
+	return format_text("'ids': ['%s']", field_get_string(finding, "id"));
+}
+
+TEST(sync_copies_only_the_selected_files, setup, scratch_remove)
+{
+	node.description = describe_files(
+		format_text("%s, %s", owner_file("a", "1"), owner_file("conf", "2")));
+	(void)run_step_for_text("sync-standby", select_first_finding());
+	assert_string_equal(actions, "add a\n");
+	assert_lacks(
+		run_step_for_text("check-standby", format_text("'paths': ['%s']", in_scratch("a"))),
+		"conf");
+}
+
+TEST(file_that_has_changed_since_the_preview_is_not_copied, setup, scratch_remove)
+{
+	const char *ids;
+
+	node.description = describe_files(owner_file("conf", "1"));
+	ids = select_first_finding();
+	node.description = describe_files(owner_file("conf", "2"));
+	assert_has(run_step_for_text("sync-standby", ids), "have changed meanwhile");
+	node.description = describe_files(owner_file("conf", "1"));
+	scratch_write("conf", "edited\n", 0644);
+	assert_has(run_step_for_text("sync-standby", ids), "have changed meanwhile");
+	assert_string_equal(actions, "");
+}
+
+TEST(file_is_removed_only_if_the_owner_says_that_it_lacks_the_file, setup, scratch_remove)
+{
+	node.description = describe_files("");
+	assert_has(compare_files(), "{'compared': false, 'findings': []");
+	node.look_up = describe_files("");
+	assert_has(compare_files(), "{'compared': true, 'findings': []");
+	node.look_up = describe_files(format_text("'%s': null", in_scratch("conf")));
+	assert_has(compare_files(), "'action': 'remove'");
+}
+
+TEST(owner_does_not_report_a_file_that_it_cannot_read_as_absent, setup, scratch_remove)
+{
+	const char *paths = format_text("'paths': ['%s', '%s', '%s']", in_scratch("disk/table"),
+					in_scratch("fifo"), in_scratch("absent"));
+
+	shell_in_scratch("mkdir disk; touch disk/table; mkfifo fifo");
+	assert_string_equal(run_step_for_text("describe", paths),
+			    format_text("{'files': {'%s': null}}", in_scratch("absent")));
+}
+
+TEST(incomplete_list_of_files_is_not_compared, setup, scratch_remove)
+{
+	node.description = format_text("{'fingerprint': 'first', 'more': true, 'files': {%s}}",
+				       owner_file("conf", "1"));
+	assert_has(compare_files(), "{'compared': false, 'findings': []");
+	node.second_page =
+		format_text("{'fingerprint': 'second', 'files': {%s}}", owner_file("a", "1"));
+	assert_has(compare_files(), "{'compared': false, 'findings': []");
+	node.second_page = describe_files(owner_file("a", "1"));
+	assert_has(compare_files(), "'action': 'replace'");
+	node.too_many_files = true;
+	assert_lacks(compare_files(), "'action'");
+}
+
+TEST(files_of_a_disk_that_only_the_owner_has_mounted_are_not_copied, setup, scratch_remove)
+{
+	shell_in_scratch("mkdir mnt");
+	node.look_up = describe_files("");
+	node.description =
+		describe_files(format_text("'%s': {'type': 'file', 'listing': {'mount': '%s'}}",
+					   in_scratch("mnt/table"), in_scratch("mnt")));
+	assert_has(compare_files(), "{'compared': true, 'findings': []");
+}
+
+/* The IDs would let any user confirm a guess of a secret in a file. */
+TEST(accepted_findings_are_private, setup, scratch_remove)
+{
+	mode_t old = umask(0);
+	struct stat st;
+
+	(void)run_step_for_text("accept-findings", "'ids': ['1']");
+	(void)umask(old);
+	assert_int_equal(stat(in_scratch("accepted-" UNIT), &st), 0);
+	assert_int_equal(st.st_mode & 0777, 0600);
+}
+
+/* ---- containers and health checks ---- */
+
+static const char *find_restart_policy(const char *command, const char *output)
+{
+	json_auto_t *policy = NULL;
+
+	node.command = command;
+	node.output = output;
+	policy = container_find_restart_policy(UNIT);
+	return format_text("%s", json_string_value(policy) ?: "");
+}
+
+/* With a restart policy, the engine would start a second copy on a standby. */
+TEST(restart_policy_is_found_wherever_it_is_set, setup, scratch_remove)
+{
+	static const char existing[] = "{\"name\": \"/app\", \"restart\": \"unless-stopped\"}";
+
+	assert_has(find_restart_policy("docker run --restart=always image", ""), "always");
+	assert_has(find_restart_policy("docker start app", existing), "unless-stopped");
+	assert_has(find_restart_policy("docker compose up", "services:\n  a:\n    restart: always"),
+		   "always");
+	assert_has(find_restart_policy("docker compose up", "services:\n  a:\n    deploy:\n"
+							    "      restart_policy:\n"
+							    "        condition: any"),
+		   "any");
+	assert_string_equal(find_restart_policy("docker run --restart no --name b image", existing),
+			    "");
+}
+
+TEST(engine_that_does_not_answer_is_not_taken_for_an_empty_one, setup, scratch_remove)
+{
+	json_auto_t *containers = NULL;
+
+	node.command = "docker start app";
+	containers = container_list(UNIT);
+	assert_null(containers);
+}
+
+TEST(container_that_runs_on_a_standby_is_an_obstacle, setup, scratch_remove)
+{
+	node.command = "docker start app";
+	node.output = "{\"name\": \"app\", \"pid\": 0}";
+	assert_has(run_step_for_text("summarize-standby", ""), "'obstacle': ''");
+	node.output = "{\"name\": \"app\", \"pid\": 7}";
+	assert_has(run_step_for_text("summarize-standby", ""), "runs outside the unit");
+}
+
+/* The unit's account may control the client, its Compose file and its environment. */
+TEST(engine_is_asked_as_the_user_of_the_unit, setup, scratch_remove)
+{
+	node.user = "app";
+	(void)find_restart_policy("/home/app/podman-compose up", "");
+	assert_string_equal(actions, "run as app\nrun as app\n");
+}
+
+TEST(check_command_is_tried_as_the_user_that_the_profile_names, setup, scratch_remove)
+{
+	json_auto_t *profile = parse_json("{'check': {'command': ['probe'], 'user': 'app'}}");
+	json_auto_t *found = NULL;
+
+	node.output = "";
+	found = application_find_check(UNIT, profile, NULL);
+	assert_string_equal(actions, "run as app\n");
+	assert_string_equal(field_get_string(field_get_object(found, "check"), "user"), "app");
+}
