@@ -120,6 +120,18 @@ def test_add_isolate_and_remove(c):
 
 
 @pytest.mark.slow
+def test_keys_are_set_although_the_witness_is_offline(c):
+    c.install_unit()
+    c.run('n3', 'systemctl stop holdfast')
+    c.wait('the witness to leave', lambda: c.status('n1')['nodes'][2]['status'] == 'Offline')
+    c.run('n1', f'{ADD} --isolate --local-data --yes')
+    keys = 'read_only_shares = true', 'local_data = true', 'park_timeout = ', 'protocol = "http"'
+    for node in 'n1', 'n2':
+        text = c.path(node, CONFIG).read_text()
+        assert all(key in text for key in keys), text
+
+
+@pytest.mark.slow
 def test_service_that_cannot_be_isolated_is_removed_again(c):
     for node in 'n1', 'n2':
         c.run(node, 'cp /usr/bin/sleep /root/docker; mkdir /sys/fs/cgroup/away')
