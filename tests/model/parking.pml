@@ -4,6 +4,10 @@
  * first. The instance must never serve again once another node has been assigned the group. With
  * HUNG, A may also release a group whose disk hangs (docs/design/volumes.md, U15c).
  *
+ * The model also allows what docs/design/continuity.md proposes: one node other than A is enough to
+ * vouch, a node vouches despite the views that it has coordinated, and nodes may run the previous
+ * release. These rules only add behaviours, so the model still covers the present ones.
+ *
  * cluster.pml shows that lease expiry is a valid down confirmation, so this model has no time. It
  * has what that model omits: records that pass from view to view, and are lost in a restart.
  */
@@ -19,6 +23,9 @@
 #ifndef OLD
 #define OLD 0 /* mask of the nodes whose configuration has no parking */
 #endif
+#ifndef PREVIOUS
+#define PREVIOUS 0 /* mask of the nodes that have the same configuration, but cannot park */
+#endif
 #ifndef WRITES
 #define WRITES 2 /* record versions in each view, not counting an assignment to another node */
 #endif
@@ -28,7 +35,6 @@
 #define HAS(m,i) (((m) >> (i)) & 1)
 #define COORD(m) (HAS(m, 0) -> 0 : 1)
 #define EPOCH(v) ((v) / 4)
-#define MAJORITY(m) ((m) & ((m) - 1))
 
 #define OFF	 0
 #define ON	 1
@@ -40,8 +46,10 @@ byte promised[N], accepted[N]; /* `accepted` is a member mask; 0: no view */
 byte version[N];	       /* of the group's record: epoch * 4 + counter */
 bool names_a[N];	       /* The record names A as the owner. */
 byte excluded[N];	       /* newest epoch that the node may have accepted without A (L8) */
+byte followed[N];	       /* like `excluded`, but only views that another node coordinated */
 byte unknown[N];	       /* Records older than this epoch may have been revoked (L31). */
 byte state = ON, lease = 1;    /* of A; `lease` is its lease epoch, or 0 */
+byte unproven;		       /* newest epoch that A accepted from a node in PREVIOUS */
 bool taken;		       /* Another node has been assigned the group. */
 bool returned;		       /* The group has been assigned to A again, by G3. */
 bool first = true;	       /* A's first instance has not stopped yet. */
@@ -53,9 +61,9 @@ byte synced[N], vouching[N], seen_state[N], seen_lease[N];
 #define SAFE !(taken && lease && state != OFF && (first || !returned))
 
 #ifdef MUTANT_OLD_VOUCHES
-#define VOUCHES(i) (HAS(OLD, i) || EPOCH(version[i]) >= unknown[i])
+#define VOUCHES(i) (HAS(OLD | PREVIOUS, i) || EPOCH(version[i]) >= unknown[i])
 #else
-#define VOUCHES(i) (!HAS(OLD, i) && EPOCH(version[i]) >= unknown[i])
+#define VOUCHES(i) (!HAS(OLD | PREVIOUS, i) && EPOCH(version[i]) >= unknown[i])
 #endif
 
 inline forget_reports(i)
@@ -75,10 +83,12 @@ inline set_record(i, v, owner)
 inline accept(i, e, m)
 {
 #ifndef MUTANT_IGNORES_EXCLUSION
-	unknown[i] = (excluded[i] > unknown[i] -> excluded[i] : unknown[i]);
+	unknown[i] = (followed[i] > unknown[i] -> followed[i] : unknown[i]);
 #endif
 	promised[i] = e; accepted[i] = m;
 	excluded[i] = (HAS(m, A) -> excluded[i] : e);
+	followed[i] = (HAS(m, A) || COORD(m) == (i) -> followed[i] : e);
+	unproven = ((i) == A && HAS(PREVIOUS, COORD(m)) -> e : unproven);
 	forget_reports(i)
 }
 
@@ -108,10 +118,12 @@ inline hear(j, i)
 #define MAY_WRITE(j)   (RECOMMITTED(j) && version[j] % 4 < WRITES)
 #define STATE(j)       ((j) == A -> state : seen_state[j])
 #define LEASE(j)       ((j) == A -> lease : seen_lease[j])
-#ifdef MUTANT_ONE_VOUCHES
-#define VOUCHED(j) (vouching[j] || VOUCHES(j))
+#define VOUCHERS(j)    (vouching[j] | (VOUCHES(j) -> BIT(j) : 0))
+#ifdef MUTANT_OWNER_VOUCHES
+#define VOUCHED(j) VOUCHERS(j)
 #else
-#define VOUCHED(j) MAJORITY(vouching[j] | (VOUCHES(j) -> BIT(j) : 0))
+/* The only quorum without A consists of both other nodes, so it contains each voucher. */
+#define VOUCHED(j) (VOUCHERS(j) & ~BIT(A))
 #endif
 /* Nodes with different objects are never in sync (C3), and parking is part of the objects. */
 #define MAY_RECOMMIT(j) (IN_SYNC(j) && EPOCH(version[j]) < promised[j] && \
@@ -131,7 +143,9 @@ inline hear(j, i)
 #elif defined(MUTANT_KEEPS_ABSENT)
 #define MAY_KEEP(j) (names_a[j] && MAY_HOLD(j) && (VOUCHED(j) || !HAS(accepted[j], A)))
 #else
-#define MAY_KEEP(j) (names_a[j] && !HAS(OLD, j) && MAY_HOLD(j) && (VOUCHED(j) || ADOPTS(j)))
+/* The previous release adopts a running group without the wait of L32. */
+#define MAY_KEEP(j) (names_a[j] && !HAS(OLD, j) && \
+	(HAS(PREVIOUS, j) -> STATE(j) == ON : MAY_HOLD(j) && (VOUCHED(j) || ADOPTS(j))))
 #endif
 
 #ifdef MUTANT_COUNTS_AS_STOPPED
@@ -177,8 +191,15 @@ inline hear(j, i)
 #define MAY_BEGIN true
 #elif defined(MUTANT_LEASE_RETURNS)
 #define MAY_BEGIN (state == OFF || state == RELEASED || state == PARKED && CONFIRMED)
+#elif defined(MUTANT_ANY_STOP_CONTINUES)
+#define MAY_BEGIN (state == OFF || (state == PARKED || state == STOPPING) && CONFIRMED)
 #else
 #define MAY_BEGIN (state == OFF || state == PARKED && CONFIRMED)
+#endif
+#ifdef MUTANT_TRUSTS_PREVIOUS
+#define MAY_PARK true
+#else
+#define MAY_PARK (lease >= unproven)
 #endif
 
 #define GRANTS(i)                                                                              \
@@ -228,8 +249,8 @@ active proctype cluster()
 	HEARS(0, 1) HEARS(0, 2) HEARS(1, 0) HEARS(1, 2) HEARS(2, 0) HEARS(2, 1)
 	DECIDES(0) DECIDES(1)
 	LIVES(0) LIVES(1) LIVES(2)
-	:: d_step { lease -> lease = 0; accepted[A] = 0; forget_reports(A);
-		state = (state == ON -> PARKED : state); printf("the lease ends\n") }
+	:: d_step { lease -> state = (state != ON -> state : (MAY_PARK -> PARKED : STOPPING));
+		lease = 0; accepted[A] = 0; forget_reports(A); printf("the lease ends\n") }
 #ifdef MUTANT_KEEPS_LEASE
 	:: d_step { state != OFF -> state = RELEASED; printf("A releases\n") }
 #elif defined(HUNG)

@@ -29,6 +29,7 @@ MODELS = {
     'w_': 'late_write.pml',
     'x_': 'storage_fence.pml',
     'p_': 'parking.pml',
+    'h_': 'parking_pair.pml',
 }
 
 # Maps the name of each model configuration to its preprocessor definitions. HOSTS is the mask of
@@ -78,6 +79,11 @@ CONFIGURATIONS = {
     'p_back': 'A=1 WRITES=3 RESTARTS=1',
     'p_old': 'A=0 OLD=2',
     'p_hung': 'A=1 HUNG RESTARTS=1',
+    'p_previous': 'A=2 PREVIOUS=2 EMAX=4',
+    'h_disk_first': 'A=0',
+    'h_disk_last': 'A=1',
+    'h_arbiter_first': 'A=0 ARBITER EMAX=5',
+    'h_arbiter_last': 'A=1 ARBITER EMAX=5',
 }
 # Configurations with larger bounds, which are checked only with FULL=1. They need up to 7 GB each.
 FULL_CONFIGURATIONS = {
@@ -224,7 +230,7 @@ MUTANTS = {
     'p_old_vouches': 'OLD=6',
     'p_stays_parked': '',
     'p_ignores_exclusion': '',
-    'p_one_vouches': '',
+    'p_owner_vouches': '',
     'p_adopts_old_lease': 'EMAX=4',
     'p_adopts_parked': '',
     'p_keeps_absent': 'EMAX=4 RESTARTS=1',
@@ -236,6 +242,15 @@ MUTANTS = {
     'p_keeps_lease': 'HUNG',
     'p_lease_returns': 'HUNG',
     'p_restart_vouches': 'RESTARTS=1',
+    'p_trusts_previous': 'A=2 PREVIOUS=2 EMAX=4',
+    'p_any_stop_continues': '',
+    'h_unstored': '',
+    'h_unread': '',
+    'h_any_incarnation': '',
+    'h_restart_vouches': '',
+    'h_no_word': 'ARBITER',
+    'h_taker_vouches': 'ARBITER',
+    'h_arbiter_vouches': 'ARBITER',
 }
 
 # No change of the C code can affect a model, so `make check` only tries the machinery on the model
