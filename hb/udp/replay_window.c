@@ -114,14 +114,24 @@ enum rx_order event_window_record_message(struct event_msg_window *w, const stru
  * recovers only after several consecutive replies, because even a link that loses 90% of its
  * packets delivers an occasional reply.
  */
-void probe_loss_record_send(struct probe_loss *loss)
+void probe_loss_record_send(struct probe_loss *loss, ha_time stamp)
 {
+	if (loss->pending && ha_time_since(stamp, loss->stamp) < 2 * loss->rtt_us)
+		return;
 	loss->missed = (uint8_t)(loss->missed << 1 | loss->pending);
 	loss->pending = true;
+	loss->stamp = stamp;
 	if (!(loss->missed & ((1U << REPLIES_TO_RECOVER) - 1)))
 		loss->lossy = false;
 	else if (__builtin_popcount(loss->missed) >= MISSES_OF_EIGHT)
 		loss->lossy = true;
+}
+
+void probe_loss_record_reply(struct probe_loss *loss, ha_time stamp, ha_time now)
+{
+	loss->rtt_us = ha_time_since(now, stamp);
+	if (stamp.us == loss->stamp.us)
+		loss->pending = false;
 }
 
 void rtt_add_sample(struct rtt *rtt, const struct peer_entry *entry, ha_time arrival)

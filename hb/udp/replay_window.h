@@ -88,22 +88,27 @@ enum rx_order event_window_record_message(struct event_msg_window *w, const stru
 
 /*
  * Tracks whether a link loses most of the probes to a peer's kernel, or their replies (rule D10).
+ * One probe at a time is the sample. Probes that are sent while its reply is due are not counted.
  */
 struct probe_loss {
 	/*
-	 * A bit mask of the eight probes that preceded the current probe, with the most recent in
-	 * bit 0. A set bit means that the probe was not answered.
+	 * A bit mask of the eight samples that preceded the current one, with the most recent in
+	 * bit 0. A set bit means that the sample was not answered.
 	 */
 	uint8_t missed;
-	bool pending; /* The newest probe has no reply yet. */
+	bool pending; /* The current sample has no reply yet. */
 	bool lossy;
+	ha_time stamp;	 /* of the current sample */
+	uint64_t rtt_us; /* of the newest reply */
 };
 
 /*
- * Records that a new probe is being sent. The previous probe counts as missed if it has not been
- * answered.
+ * Records that a probe is being sent at `stamp`. The current sample counts as missed if it has not
+ * been answered for two round trips.
  */
-void probe_loss_record_send(struct probe_loss *loss);
+void probe_loss_record_send(struct probe_loss *loss, ha_time stamp);
+/* Records that the reply to the probe of `stamp` was read at `now`. */
+void probe_loss_record_reply(struct probe_loss *loss, ha_time stamp, ha_time now);
 
 /* The number of most recent round-trip times that are kept for each link. */
 #define RTT_SAMPLES 128

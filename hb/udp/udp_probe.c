@@ -25,7 +25,7 @@ void hb_udp_queue_probe(struct hb_udp *udp, uint8_t peer, const struct bpf_probe
 		    !ha_time_before(path->probed, probe->stamp))
 			continue;
 		path->probed = probe->stamp;
-		probe_loss_record_send(&path->loss);
+		probe_loss_record_send(&path->loss, probe->stamp);
 		hb_probe_encode(&route, probe, &udp->probe_keys, link->probe[peer]);
 		link->probing |= node_bit(peer);
 	}
@@ -65,7 +65,7 @@ enum hb_drop_reason udp_receive_probe_reply(struct hb_udp *udp, uint8_t node,
 	 */
 	if (reply.from_incarnation != path->reply.from_incarnation)
 		path->loss = (struct probe_loss){0};
-	path->loss.pending = false;
+	probe_loss_record_reply(&path->loss, reply.stamp, a->now);
 	path->reply = reply;
 	udp->peer[node].reply_links |= (uint8_t)(1U << a->link);
 	return HB_OK;

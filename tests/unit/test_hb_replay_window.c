@@ -166,13 +166,41 @@ TEST(rtt_percentiles)
 static bool is_lossy_after(const char *outcomes)
 {
 	struct probe_loss loss = {0};
+	ha_time now = {USEC_PER_SEC};
 
-	for (; *outcomes; outcomes++) {
-		probe_loss_record_send(&loss);
-		loss.pending = *outcomes != '+';
+	for (; *outcomes; outcomes++, now.us += USEC_PER_SEC) {
+		probe_loss_record_send(&loss, now);
+		if (*outcomes == '+')
+			probe_loss_record_reply(&loss, now, ha_time_add(now, USEC_PER_MSEC));
 	}
-	probe_loss_record_send(&loss);
+	probe_loss_record_send(&loss, now);
 	return loss.lossy;
+}
+
+/*
+ * Probes every 10 ms over a link with a round trip of 65 ms, which answers one of `period` probes.
+ * Returns whether the link ever counts as lossy after its first reply.
+ */
+static bool becomes_lossy_on_slow_link(unsigned int period)
+{
+	const uint64_t gap_us = 10 * USEC_PER_MSEC, rtt_us = 65 * USEC_PER_MSEC;
+	struct probe_loss loss = {.rtt_us = rtt_us};
+
+	for (uint64_t i = 1; i <= 200 && !loss.lossy; i++) {
+		if (i > 7 && (i - 7) % period == 0) {
+			ha_time stamp = {(i - 7) * gap_us};
+
+			probe_loss_record_reply(&loss, stamp, ha_time_add(stamp, rtt_us));
+		}
+		probe_loss_record_send(&loss, (ha_time){i * gap_us});
+	}
+	return loss.lossy;
+}
+
+TEST(probe_loss_with_several_probes_in_flight)
+{
+	assert_false(becomes_lossy_on_slow_link(1));
+	assert_true(becomes_lossy_on_slow_link(5));
 }
 
 TEST(probe_loss_threshold)

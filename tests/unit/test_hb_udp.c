@@ -566,11 +566,10 @@ static void send_probe(struct net *net, uint8_t peer, ha_time stamp)
 	hb_udp_flush_probes(net->lan);
 }
 
-/* Probes node 1 now, and builds its reply for link k in data[k]. */
-static void probe_and_build_replies(struct net *net, uint8_t data[NET_LINKS][HB_PROBE_BYTES])
+/* Probes node 1 with the stamp `now`, and builds its reply for link k in data[k]. */
+static void probe_with_stamp(struct net *net, ha_time now, uint8_t data[NET_LINKS][HB_PROBE_BYTES])
 {
 	struct hb_probe_keys keys = probe_keys(net);
-	ha_time now = clock_boottime();
 
 	send_probe(net, 1, now);
 	for (unsigned int k = 0; k < NET_LINKS; k++) {
@@ -578,6 +577,11 @@ static void probe_and_build_replies(struct net *net, uint8_t data[NET_LINKS][HB_
 		assert_int_equal(probe_get(data[k], PROBE_AT_STAMP), now.us);
 		probe_make_answer(data[k], &HEALTHY_REPLY, &keys);
 	}
+}
+
+static void probe_and_build_replies(struct net *net, uint8_t data[NET_LINKS][HB_PROBE_BYTES])
+{
+	probe_with_stamp(net, clock_boottime(), data);
 }
 
 UDP_TEST(probe_replies_are_delivered)
@@ -607,13 +611,13 @@ UDP_TEST(probe_replies_are_delivered)
 		assert_int_equal(hb_udp_get_drop_count(net->lan, (enum hb_drop_reason)r), 0);
 }
 
-/* Sends nine probes and answers the last one, on link 0 only. */
-static void reply_to_one_of_nine(struct net *net)
+/* Sends nine probes that are `gap_us` apart, and answers the last one, on link 0 only. */
+static void reply_to_one_of_nine(struct net *net, ha_time first, uint64_t gap_us)
 {
 	uint8_t data[NET_LINKS][HB_PROBE_BYTES];
 
 	for (unsigned int i = 0; i < 9; i++)
-		probe_and_build_replies(net, data);
+		probe_with_stamp(net, ha_time_add(first, i * gap_us), data);
 	net_send_raw(net, 1, 0, data[0], HB_PROBE_BYTES);
 	assert_int_equal(net_receive_all(net).answers[1][0], 1);
 }
@@ -621,11 +625,25 @@ static void reply_to_one_of_nine(struct net *net)
 /* Probes that were sent before the peer's kernel first replied do not count as lost (D10). */
 UDP_TEST(lossy_link_is_detected)
 {
+	const uint64_t gap_us = 60 * USEC_PER_SEC;
+	ha_time now = clock_boottime();
+
 	hb_udp_set_timing(net->lan, 3600 * USEC_PER_SEC, 80);
-	reply_to_one_of_nine(net);
+	reply_to_one_of_nine(net, now, gap_us);
 	assert_false(net_stats(net, 1, 0).lossy);
-	reply_to_one_of_nine(net);
+	reply_to_one_of_nine(net, ha_time_add(now, 9 * gap_us), gap_us);
 	assert_true(net_stats(net, 1, 0).lossy);
+}
+
+/* Several changes in a row cause a burst of probes, whose replies are still on their way. */
+UDP_TEST(slow_link_is_not_lossy)
+{
+	ha_time now = clock_boottime();
+
+	hb_udp_set_timing(net->lan, 3600 * USEC_PER_SEC, 80);
+	reply_to_one_of_nine(net, (ha_time){now.us - USEC_PER_SEC}, USEC_PER_MSEC);
+	reply_to_one_of_nine(net, now, USEC_PER_MSEC);
+	assert_false(net_stats(net, 1, 0).lossy);
 }
 
 /* Of many queued replies, only the newest on each link is delivered. */
