@@ -19,7 +19,7 @@
  * it uses none of the fields for multi-site clusters.
  */
 #define WIRE_MAJOR_NO_SITES 4
-#define WIRE_MINOR	    3
+#define WIRE_MINOR	    4
 #define WIRE_HEADER_BYTES   25
 /*
  * The size of the fields that start each body: sender, incarnation, sequence number and part
@@ -49,6 +49,7 @@ enum wire_section {
 	 * heartbeat.
 	 */
 	SECTION_MACS = SECTION_END_,
+	SECTION_CONTINUITY, /* Like SECTION_MACS, this section is in every datagram. */
 };
 
 _Static_assert(SECTION_END_ - SECTION_GROUPS == HB_RECORD_SECTIONS, "include/hb.h knows how many");

@@ -402,9 +402,10 @@ enum park_end {
 	PARK_END_UNASSIGNED,
 	PARK_END_TIMEOUT,
 	PARK_END_REQUESTED, /* The group or its node is to be stopped. */
-	PARK_END_RESOURCE,  /* A resource has exited, or is to be started or stopped. */
+	PARK_END_RESOURCE,  /* A resource is to be stopped, or is not under control. */
 	PARK_END_UNFILTERED,
 	PARK_END_CONFIG,
+	PARK_END_DATA, /* A replica of the group may no longer be the current one. */
 };
 
 /*
@@ -720,7 +721,13 @@ struct heartbeat_header {
 	 * with an arbiter (A8).
 	 */
 	struct mac_list macs;
-	uint8_t n_peers; /* entries in `peer`: all configured nodes, including the sender */
+	/*
+	 * The sender's `vouches` covers all groups, and as a coordinator it reads `may_continue`.
+	 * Version 0.10.0 does neither (docs/design/parking.md, L35).
+	 */
+	bool knows_continuity;
+	bool may_continue; /* An instance on the sender may outlast a lease (L32). */
+	uint8_t n_peers;   /* entries in `peer`: all configured nodes, including the sender */
 	struct peer_entry peer[NODES_MAX];
 	struct request request; /* the request that the sender forwards to the coordinator */
 	uint8_t n_replies;
@@ -770,7 +777,7 @@ struct connectivity {
 	bool knows_standby; /* supports node standby and per-object maintenance mode (O7, O8) */
 	bool knows_restart; /* can read group_desired.restarting (G49) */
 	bool slow_disk;	    /* The quorum disk is too slow for a reliable takeover (B7a). */
-	bool vouches;	    /* The node has missed no change of owner of a parkable group (L31). */
+	bool vouches;	    /* The node has missed no change of a group's owner (L31). */
 	bool knows_leaks;   /* can read leaks in group records (K23) */
 };
 

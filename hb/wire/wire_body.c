@@ -214,6 +214,12 @@ static void codec_request_reply(struct codec *c, const struct hb_limits *limits,
 				  reply->code < REPLY_CODE_COUNT_);
 }
 
+/* The largest cluster omits this section, which would leave no space for the largest record. */
+static size_t continuity_section_size(const struct heartbeat_header *header)
+{
+	return header->knows_continuity && header->n_peers < NODES_MAX ? SECTION_BYTES + 1 : 0;
+}
+
 /*
  * Returns the maximum number of request replies in one datagram. The limit is lower in very large
  * clusters, to leave space for the largest record.
@@ -222,7 +228,8 @@ static unsigned int max_replies_per_part(const struct heartbeat_header *header)
 {
 	size_t used = WIRE_ORIGIN_BYTES + SECTION_BYTES + HB_HEADER_BYTES + SECTION_BYTES +
 		      PEERS_FIXED_BYTES + header->n_peers * (size_t)PEER_BYTES + SECTION_BYTES +
-		      SECTION_BYTES + RECORDS_FIXED_BYTES + GROUP_RECORD_MAX;
+		      SECTION_BYTES + RECORDS_FIXED_BYTES + GROUP_RECORD_MAX +
+		      continuity_section_size(header);
 	size_t n;
 
 	if (header->request.kind != REQUEST_NONE)
@@ -864,10 +871,27 @@ static bool decode_mac_section(const uint8_t *data, size_t n, struct heartbeat_h
 	return mac_section_size(ret) > 0;
 }
 
+static void encode_continuity_section(struct codec *c, const struct heartbeat_header *header)
+{
+	uint8_t *section = wire_section_begin(c, SECTION_CONTINUITY);
+
+	codec_put_u8(c, header->may_continue);
+	wire_section_end(c, section);
+}
+
+static bool decode_continuity_section(const uint8_t *data, size_t n, struct heartbeat_header *ret)
+{
+	if (n != 1 || data[0] > 1)
+		return false;
+	ret->knows_continuity = true;
+	ret->may_continue = data[0];
+	return continuity_section_size(ret) > 0;
+}
+
 _codec_fast_ size_t hb_wire_body_encode(const struct heartbeat *v, const struct hb_limits *limits,
 					struct hb_cursor *cursor, uint8_t *out, size_t size)
 {
-	size_t reserved = mac_section_size(&v->header);
+	size_t reserved = mac_section_size(&v->header) + continuity_section_size(&v->header);
 	struct codec c = codec_writer(out, size > reserved ? size - reserved : 0);
 
 	codec_sender_and_sequence(&c, codec_unconst(&v->header), &cursor->part);
@@ -875,10 +899,11 @@ _codec_fast_ size_t hb_wire_body_encode(const struct heartbeat *v, const struct 
 	if (c.failed)
 		return 0;
 	encode_record_sections(&c, v, limits, cursor);
-	if (reserved) {
-		c = codec_writer(c.at, reserved);
+	c = codec_writer(c.at, reserved);
+	if (mac_section_size(&v->header))
 		encode_mac_section(&c, &v->header.macs);
-	}
+	if (continuity_section_size(&v->header))
+		encode_continuity_section(&c, &v->header);
 	if (cursor->section == SECTION_END_)
 		*cursor = (struct hb_cursor){.reply = cursor->reply};
 	else
@@ -910,6 +935,8 @@ static bool decode_section(const uint8_t *data, size_t n, unsigned int type,
 {
 	if (type == SECTION_MACS)
 		return decode_mac_section(data, n, &ret->header);
+	if (type == SECTION_CONTINUITY)
+		return decode_continuity_section(data, n, &ret->header);
 	/*
 	 * Skip sections that cannot be interpreted. Such a section either comes from a newer minor
 	 * version, or refers to nodes or objects that the sender has configured differently. This
@@ -960,6 +987,7 @@ _codec_fast_ bool hb_wire_body_decode(const uint8_t *data, size_t n, const struc
 	ret->header.n_peers = ret->header.n_replies = 0;
 	ret->header.objects_hash = 0;
 	ret->header.macs = (struct mac_list){};
+	ret->header.knows_continuity = ret->header.may_continue = false;
 	ret->first_group = ret->n_groups = 0;
 	ret->first_resource = ret->n_resources = 0;
 	ret->first_node = ret->n_nodes = 0;

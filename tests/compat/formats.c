@@ -68,6 +68,7 @@ static const struct heartbeat_header header = {
 		.value = 0x8586},
 	.n_replies = 1, .replies = {{.id = {0x9192, 0x9394, 2}, .code = 1}},
 	.macs = {.n = 1, .mac = {{2, 0, 1, 2, 3, 4}}},
+	.knows_continuity = true, .may_continue = true,
 };
 
 static const struct hb_limits limits = {.cluster_id = 0x0123456789abcdef, .n_nodes = 3,

@@ -188,6 +188,8 @@ static inline void rng_header(struct rng *rng, const struct hb_limits *limits,
 	h->cluster.site = (uint8_t)rng_below(rng, SITE_ROLE_COUNT_);
 	h->cluster.site_term = (uint32_t)rng_next(rng);
 	rng_peers(rng, limits, h);
+	h->knows_continuity = limits->n_nodes < NODES_MAX && rng_below(rng, 2);
+	h->may_continue = h->knows_continuity && rng_below(rng, 2);
 }
 
 /*

@@ -24,6 +24,7 @@ static struct sample *make_sample(void)
 	s.keys = make_test_keys('1', '2');
 	rng_heartbeat(&rng, &SMALL_LIMITS, true, &s.rows, &s.v);
 	s.rows.fences[0].check = FENCE_CHECK_NORMAL; /* Forces a fence section into the datagram. */
+	s.v.header.knows_continuity = s.v.header.may_continue = false; /* Tests append sections. */
 	s.n = hb_wire_encode_heartbeat(&s.v, &SMALL_LIMITS, &s.keys, &cursor, s.datagram);
 	return &s;
 }
@@ -184,6 +185,27 @@ TEST(mac_list_length_is_checked)
 	assert_int_equal(decode_with_macs(0), HB_DROP_FORMAT);
 	assert_int_equal(decode_with_macs(MAC_LIST_BYTES + 1), HB_DROP_FORMAT);
 	assert_int_equal(decode_with_macs((MAC_LIST_MAX + 1) * MAC_LIST_BYTES), HB_DROP_FORMAT);
+}
+
+/* Appends section 12 with `bytes` bytes of the value `flags`, and decodes the datagram. */
+static enum hb_drop_reason decode_with_continuity(uint8_t bytes, uint8_t flags)
+{
+	struct sample *s = make_sample();
+	size_t end = s->n - WIRE_MAC_BYTES;
+
+	memcpy(s->datagram + end, (const uint8_t[]){SECTION_CONTINUITY, 0, bytes}, SECTION_BYTES);
+	memset(s->datagram + end + SECTION_BYTES, flags, bytes);
+	sign_again(s, s->n + SECTION_BYTES + bytes);
+	return decode_sample(s, s->datagram, s->n, &SMALL_LIMITS);
+}
+
+TEST(continuity_section_is_checked)
+{
+	assert_int_equal(decode_with_continuity(1, 0), HB_OK);
+	assert_int_equal(decode_with_continuity(1, 1), HB_OK);
+	assert_int_equal(decode_with_continuity(1, 2), HB_DROP_FORMAT);
+	assert_int_equal(decode_with_continuity(0, 0), HB_DROP_FORMAT);
+	assert_int_equal(decode_with_continuity(2, 0), HB_DROP_FORMAT);
 }
 
 /*
