@@ -586,19 +586,29 @@ bool config_is_group_unenforced(const struct config *config, uint16_t group);
  * lease expires (rule W3).
  */
 bool config_group_needs_watchdog(const struct config *config, uint16_t group);
+#define CONFIG_OBSTACLE_SIZE 128
 /*
- * Returns a static text that says why this group is stopped and not parked when its node's lease
- * ends, even with park_timeout. Returns NULL if it can be parked (rule L30).
+ * Returns why this group is stopped and not parked when its node's lease ends, even with
+ * park_timeout. The result is static or points to `text`. Returns NULL if the group can be parked
+ * (rule L30).
  */
-const char *config_find_parking_obstacle(const struct config *config, uint16_t group);
+const char *config_find_parking_obstacle(const struct config *config, uint16_t group,
+					 char text[static CONFIG_OBSTACLE_SIZE]);
+bool config_can_park_group(const struct config *config, uint16_t group);
+/* Returns a static text that says why failover_delay has no effect, or NULL (rule L34). */
+const char *config_find_delay_obstacle(const struct config *config, uint16_t group);
+/* Returns true if the volume is replicated to or from another site. */
+bool config_is_volume_paired(const struct config *config, uint8_t volume);
 bool config_group_has_volume(const struct config *config, uint16_t group);
 /*
  * Returns true if the group has a volume, and may start on another node while its stop hangs on a
  * node without a lease (rule U15c).
  */
 bool config_lease_suffices(const struct config *config, uint16_t group);
-/* Returns true if the kernel can block all resources of the group, which parking requires. */
-bool config_group_is_blockable(const struct config *config, uint16_t group);
+/* Returns true if nothing of the group reaches a client or a successor without a lease (L30). */
+bool config_group_is_contained(const struct config *config, uint16_t group);
+/* Returns true if version 0.10.0 would park the group, which the objects hash then shows (L35). */
+bool config_is_parking_hashed(const struct config *config, uint16_t group);
 /*
  * Returns true if the group has services that only a node with a watchdog may run. The result is
  * the same on all nodes, including a witness without a watchdog.

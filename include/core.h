@@ -724,8 +724,9 @@ struct core_self_info {
 	node_mask proposed;
 	/* votes of all configured nodes, and of the members of the installed view */
 	uint32_t votes_total, votes_view;
-	bool holds_nothing;	 /* Every group is OFFLINE here. */
-	bool offline_or_parked;	 /* Every group is OFFLINE or PARKED here (W2). */
+	bool holds_nothing; /* Every group is OFFLINE here. */
+	/* Every group is OFFLINE here, or is parked or stopping behind the lease filter (W2). */
+	bool offline_or_contained;
 	bool invariant_violated; /* EVENT_INVARIANT_VIOLATED has been logged. */
 	/* The nodes that support the lease have exactly half of the votes (L9). */
 	bool lease_by_even_split;
@@ -1011,7 +1012,9 @@ struct core_volume_info {
 	bool maybe_stale; /* An absent node may have newer data than the record says (U11). */
 	/* The volume has never been assigned to a node, so there is no data to lose. */
 	bool never_used;
-	bool frozen;	    /* Writes are suspended on this node. */
+	bool frozen; /* Writes are suspended on this node. */
+	/* The suspended writes must be discarded, so that the volume's group can stop (U7). */
+	bool discards_writes;
 	bool at_other_site; /* Another site uses the volume, or may do so (Y5). */
 	/*
 	 * The volume is at another site, and all resources of its group except the volumes have

@@ -56,8 +56,9 @@ struct core_group_config {
 	uint64_t failback_delay_us; /* how long a failback must be possible before it begins */
 	/* How long the group may stay parked; 0: it is stopped when the lease ends (L30). */
 	uint64_t park_timeout_us;
-	/* With `park_timeout_us`: how long a failover waits for an absent owner (L34). */
-	uint64_t failover_delay_us;
+	/* The objects hash shows that the group can be parked, even to version 0.10.0 (L35). */
+	bool parking_hashed;
+	uint64_t failover_delay_us; /* how long a failover waits for an absent owner (L34) */
 	/* maximum number of failovers caused by failures within failover_window_us; 0: no limit */
 	uint8_t failover_limit;
 	uint64_t failover_window_us;

@@ -65,6 +65,11 @@ struct resource_type {
 	 */
 	bool (*is_self_fencing)(const struct resource_config *resource);
 	/*
+	 * Returns whether the resource reaches neither a client nor a successor while its node has
+	 * no lease, so that its group can be parked (L30). A NULL callback means false.
+	 */
+	bool (*is_contained)(const struct resource_config *resource);
+	/*
 	 * Returns whether the resource is self-fencing only through a SCSI reservation. The storage
 	 * may lose a reservation, so a failed stop cannot be ignored and the node is reset (E13). A
 	 * NULL callback means false.

@@ -367,7 +367,7 @@ static void run_decisions(struct core *c)
 	view_run_membership_protocol(c); /* also updates which absent voters count as off */
 	qdisk_update_state(c);
 	lease_acquire_or_extend(c);
-	c->connectivity.local.vouches = owner_wait_can_vouch(c);
+	owner_wait_update_report(c);
 	connectivity_update_report(c);
 	down_update_released_nodes(c);
 	request_process_pending(c);

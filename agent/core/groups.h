@@ -54,17 +54,23 @@ void final_action_emit_power(struct core *c, enum final_action action,
 void final_action_on_quorum_loss(struct core *c);
 
 /* ---- agent/core/group/parking.c: groups that outlast the lease (L30, L33) ---- */
+/* Whether the configuration lets an instance of the group outlast a lease, parked or stopping. */
+bool parking_may_outlast_lease(const struct core *c, uint16_t group);
 /* Parks the groups that qualify. Call this before the lease is ended. */
 void parking_on_lease_end(struct core *c);
 /* Returns why the group may not be parked any longer, or PARK_END_NONE. */
 enum park_end parking_reason_to_stop(const struct core *c, uint16_t group);
-/* Whether every local group is OFFLINE, or parked and confirmed by the installed view (L8). */
+/* Call this whenever the group's state or its record may have changed (L36). */
+void parking_track_stop(struct core *c, uint16_t group);
+/* Whether every local group is OFFLINE, or confirmed by the installed view (L33, L36). */
 bool parking_allows_new_lease(const struct core *c);
 void parking_on_lease_start(struct core *c);
 /* Whether nothing of a group with a volume can serve on this node without a lease (K18, U10). */
 bool parking_is_blocked_without_lease(const struct core *c, uint16_t group);
-/* Whether this node reports the group as OFFLINE, although its stop hangs (U15c). */
-bool parking_has_released_group(const struct core *c, uint16_t group);
+/* Whether the group needs no watchdog: it is parked, or was parked and is stopping (W2). */
+bool parking_is_contained(const struct core *c, uint16_t group);
+/* Returns the enum group_state that this node's heartbeats report for the group (L36, U15c). */
+uint8_t parking_reported_state(const struct core *c, uint16_t group);
 
 /* ---- agent/core/group/group.c: this node's groups and their resources ---- */
 void group_init_all(struct core *c, const bool *orphans);

@@ -151,6 +151,7 @@ int core_resume_after_restart(struct core *c, const struct core_config *config,
 		return -ESHUTDOWN;
 	/* The configuration is unchanged, but an older build may have lacked some of its fields. */
 	c->cfg = *config;
+	c->reconfig.applied_epoch = local_hb(c)->promised;
 	c->actions = NULL;
 	memset(&c->heartbeat.out, 0, sizeof c->heartbeat.out);
 	fail_interrupted_operations(c);

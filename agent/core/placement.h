@@ -230,10 +230,13 @@ enum switchover_state switchover_check_colocated(const struct core *c, uint16_t 
 						 node_mask targets);
 
 /* ---- agent/core/placement/owner_wait.c: groups whose owner has lost its lease ---- */
-/* Whether this node would know if a parkable group had been taken from its owner (L31). */
-bool owner_wait_can_vouch(const struct core *c);
-/* Whether a majority vouches. Valid only while the members are in sync, before the recommit. */
-bool owner_wait_is_vouched(const struct core *c);
+/* Updates what this node's heartbeats say for L31, L32 and L35. */
+void owner_wait_update_report(struct core *c);
+/*
+ * Whether enough members vouch that the group has not been taken from its owner (L31). Valid only
+ * while the members are in sync, before the recommit of the group.
+ */
+bool owner_wait_is_vouched(const struct core *c, uint16_t group);
 /* Whether an owner's lease must first reach the installed view, or end (L32). */
 bool owner_wait_delays_recommit(const struct core *c);
 /* Whether the group's owner has parked the group, or is absent and may have done so. */

@@ -18,10 +18,10 @@ static ha_time groups_may_run_until(const struct core *c)
 	return c->lease.until;
 }
 
-static bool are_groups_offline_or_parked(const struct core *c)
+static bool are_groups_offline_or_contained(const struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (c->groups.entries[g].state != GROUP_OFFLINE && !core_group_is_parked(c, g))
+		if (c->groups.entries[g].state != GROUP_OFFLINE && !parking_is_contained(c, g))
 			return false;
 	return true;
 }
@@ -50,7 +50,7 @@ void core_get_self_info(const struct core *c, ha_time now, struct core_self_info
 		.votes_view = votes_sum(c, local_hb(c)->installed.members),
 		.lease_by_even_split = c->lease.by_even_split,
 		.holds_nothing = node_local_groups_offline(c),
-		.offline_or_parked = are_groups_offline_or_parked(c),
+		.offline_or_contained = are_groups_offline_or_contained(c),
 		.invariant_violated = c->invariant_violated,
 		.even_split = local_hb(c)->installed.epoch &&
 			      votes_is_fencing_split(c, local_hb(c)->proposed) &&
@@ -411,7 +411,11 @@ void core_get_group_info(const struct core *c, uint16_t group, ha_time now,
 	if (holder == NODE_NONE)
 		return;
 	const struct group_observed *a = &c->peers[holder].groups[group];
-	ret->state = a->state;
+	bool parks = is_self(c, holder) ? core_group_is_parked(c, group)
+					: c->cfg.groups[group].park_timeout_us != 0;
+
+	/* A stop that only the end of a lease has caused is reported as PARKED too (L36). */
+	ret->state = a->state == GROUP_PARKED && !parks ? (uint8_t)GROUP_STOPPING : a->state;
 	ret->partly_failed = node_serves_group_partly(c, group, holder);
 	if (ret->partly_failed)
 		ret->failed_part = node_find_failed_resource(c, group, holder);

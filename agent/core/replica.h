@@ -47,6 +47,15 @@ bool replicas_used_by_other_site(const struct core *c, uint16_t group);
 bool replicas_span_sites(const struct core *c, uint16_t group);
 /* Whether this resource promotes a volume. */
 bool replicas_resource_is_volume(const struct core *c, uint16_t resource);
+/* What the installed view says about the replicas that a group has promoted on this node. */
+enum replicas_assignment {
+	REPLICAS_ASSIGNED,    /* Each record of this view names this node as the last owner. */
+	REPLICAS_UNCONFIRMED, /* A record of this view has not arrived yet. */
+	REPLICAS_LOST,	      /* A record names another node, or may be stale (U11a). */
+};
+enum replicas_assignment replicas_check_assignment(const struct core *c, uint16_t group);
+/* Whether the writes to a replica of the group are suspended on this node (U2). */
+bool replicas_writes_are_suspended(const struct core *c, uint16_t group);
 /* Whether a member uses the volume, or may be using it. */
 bool replicas_volume_in_use(const struct core *c, unsigned int volume);
 /*

@@ -428,7 +428,11 @@ struct group {
 	ha_time since, goal_since;
 	/* When the parked group will be stopped; ZERO: it is not parked. `run` stays set (L30). */
 	ha_time parked_until;
-	bool unfiltered;    /* as of the last CORE_EVENT_PREREQ */
+	/* The instance is parked, or is stopping only because a lease has ended (L33, L36). */
+	bool outlasts_lease;
+	bool was_parked;      /* The group is parked, or has been stopping since it was. */
+	bool parked_in_start; /* The group was STARTING when it was last parked. */
+	bool unfiltered;      /* as of the last CORE_EVENT_PREREQ */
 	bool leak_unstored; /* A proven leak was found here, and is not in the record yet (K23). */
 	/* when a member that was serving the group released it; ZERO: none did (G29) */
 	ha_time released_at;
@@ -958,6 +962,8 @@ struct core_membership_state {
 	ha_time quorate_since;
 	/* An earlier run may have received records up to this epoch without storing them (L31). */
 	uint64_t forgotten_epoch;
+	/* The newest accepted view whose coordinator does not read `may_continue` (L35). */
+	uint64_t unproven_epoch;
 	/* When the node began to take part in the membership protocol. */
 	ha_time active_since;
 };

@@ -661,15 +661,19 @@ static void check_group_priorities(const struct config *config, const struct gro
 static void check_parking(const struct config *config, uint16_t index, struct config_report *report)
 {
 	const struct group_config *group = &config->groups[index];
+	char text[CONFIG_OBSTACLE_SIZE];
+	const char *obstacle = config_find_parking_obstacle(config, index, text);
 
-	if (group->failover_delay_us && group->failover_delay_us >= group->park_timeout_us)
+	if (group->park_timeout_us && group->failover_delay_us >= group->park_timeout_us)
 		config_error(report, CONFIG_GROUP, group,
 			     "failover_delay needs a longer park_timeout, or the owner would stop "
 			     "the group during the delay. Set park_timeout, for example to \"1m\"");
-	else if (group->park_timeout_us && config_find_parking_obstacle(config, index))
+	else if (group->park_timeout_us && obstacle)
 		config_warning(report, CONFIG_GROUP, group,
-			       "park_timeout has no effect, because %s",
-			       config_find_parking_obstacle(config, index));
+			       "park_timeout has no effect, because %s", obstacle);
+	else if (group->failover_delay_us && config_find_delay_obstacle(config, index))
+		config_warning(report, CONFIG_GROUP, group,
+			       "failover_delay has no effect, because %s", obstacle);
 }
 
 bool config_could_isolate_group(const struct config *config, uint16_t group)

@@ -289,7 +289,7 @@ static void print_node_failure_times(const struct config *config,
 struct config_span config_group_takeover_time(const struct config *config, uint16_t group,
 					      const struct config_failover_times *times)
 {
-	uint64_t us = config_find_parking_obstacle(config, group)
+	uint64_t us = config_find_delay_obstacle(config, group)
 			      ? 0
 			      : config->groups[group].failover_delay_us;
 	const struct config_span *t = &times->takeover, *view = &times->view;
@@ -305,11 +305,16 @@ struct config_span config_group_takeover_time(const struct config *config, uint1
 static void print_parking(const struct config *config, uint16_t i, FILE *out)
 {
 	const struct group_config *group = &config->groups[i];
-	char text[DURATION_STRLEN];
+	char text[DURATION_STRLEN], reason[CONFIG_OBSTACLE_SIZE];
+	const char *obstacle = config_find_parking_obstacle(config, i, reason);
 
-	if (config_count_nodes(config) < 3 || config_find_parking_obstacle(config, i))
+	/* A node of a fenced pair keeps its quorum until the other node has powered it off. */
+	if (config_count_nodes(config) < 3 && !config_has_arbiter(config) &&
+	    !config_has_quorum_disk(config) && obstacle)
 		return;
-	if (group->park_timeout_us)
+	if (obstacle)
+		(void)fprintf(out, "    restarts after any loss of quorum, because %s\n", obstacle);
+	else if (group->park_timeout_us)
 		(void)fprintf(
 			out, "    continues without a restart after a loss of quorum of up to %s\n",
 			format_duration(text, group->park_timeout_us));

@@ -189,32 +189,97 @@ bool config_lease_suffices(const struct config *config, uint16_t group)
 	       !found.addresses && !found.programs;
 }
 
-bool config_group_is_blockable(const struct config *config, uint16_t group)
+/* ---- parking (docs/design/parking.md) ---- */
+
+static bool is_blocked_by_filter(const struct resource_config *r)
+{
+	return r->fip || r->isolated || resource_is_plain_clone(r);
+}
+
+bool config_is_parking_hashed(const struct config *config, uint16_t group)
+{
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (config->resources[i].group == group &&
+		    !is_blocked_by_filter(&config->resources[i]))
+			return false;
+	return config->groups[group].park_timeout_us && !config->groups[group].site;
+}
+
+static const struct resource_config *find_uncontained_resource(const struct config *config,
+							       uint16_t group)
 {
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *r = &config->resources[i];
 
-		if (r->group == group && !r->fip && !r->isolated && !resource_is_plain_clone(r))
-			return false;
+		if (r->group == group && !is_blocked_by_filter(r) &&
+		    !(r->type && r->type->is_contained && r->type->is_contained(r)))
+			return r;
 	}
-	return !config->groups[group].site;
+	return NULL;
 }
 
-const char *config_find_parking_obstacle(const struct config *config, uint16_t group)
+static bool has_paired_volume(const struct config *config, uint16_t group)
+{
+	for (uint8_t v = 0; v < config->n_volumes; v++) {
+		uint16_t i = config_get_volume_resource(config, v);
+
+		if (i != UINT16_MAX && config->resources[i].group == group &&
+		    config_is_volume_paired(config, v))
+			return true;
+	}
+	return false;
+}
+
+bool config_is_volume_paired(const struct config *config, uint8_t volume)
+{
+	return config->volumes[volume].target || config->volumes[volume].back ||
+	       config_get_volume_pair(config, volume);
+}
+
+bool config_group_is_contained(const struct config *config, uint16_t group)
+{
+	return !config->groups[group].site && !has_paired_volume(config, group) &&
+	       !find_uncontained_resource(config, group);
+}
+
+const char *config_find_delay_obstacle(const struct config *config, uint16_t group)
 {
 	if (config->groups[group].site)
 		return "the group runs only at the active site";
-	if (!config_group_is_blockable(config, group))
-		return "the group has resources other than floating IPs, isolated services and "
-		       "unpromoted clones";
 	if (config_has_arbiter(config) || config_has_quorum_disk(config))
 		return "the cluster uses an arbiter or a quorum disk instead of a majority";
 	if (config->takeover == TAKEOVER_FENCE && config_count_nodes(config) == 2 &&
 	    config_is_even_split_possible(config))
-		return "each of the two nodes fences the other as soon as they lose contact";
+		return "one of the two nodes fences the other when they lose contact";
 	if (config->quorum_loss != FINAL_STOP_GROUP)
 		return "on_quorum_loss stops the node";
-	return config->kernel_support == KERNEL_SUPPORT_OFF ? "the eBPF lease filter is off" : NULL;
+	if (config->n_nodes == NODES_MAX && !config_is_parking_hashed(config, group))
+		return "the heartbeats of 32 nodes have no space for what the group would need";
+	return NULL;
+}
+
+const char *config_find_parking_obstacle(const struct config *config, uint16_t group,
+					 char text[static CONFIG_OBSTACLE_SIZE])
+{
+	const struct resource_config *r = find_uncontained_resource(config, group);
+
+	if (config_find_delay_obstacle(config, group))
+		return config_find_delay_obstacle(config, group);
+	if (config->kernel_support == KERNEL_SUPPORT_OFF)
+		return "the eBPF lease filter is off";
+	if (!r)
+		return has_paired_volume(config, group) ? "a volume is paired with another site"
+							: NULL;
+	(void)snprintf(text, CONFIG_OBSTACLE_SIZE,
+		       "resource %s is not blocked while its node has no quorum", r->name);
+	return text;
+}
+
+bool config_can_park_group(const struct config *config, uint16_t group)
+{
+	char text[CONFIG_OBSTACLE_SIZE];
+
+	return !config_find_parking_obstacle(config, group, text);
 }
 
 /* ---- watchdogs ---- */

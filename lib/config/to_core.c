@@ -82,9 +82,9 @@ static uint64_t compute_objects_hash(const struct config *config)
 		hash = hash64_u64(hash, config->databases[i].id);
 	for (uint8_t i = 0; i < config->n_promotable; i++)
 		hash = hash64_u64(hash, config->promotable[i]);
-	/* The coordinator must know which groups their owner may park (rule L32). */
+	/* Version 0.10.0 learns only from this hash which groups may be parked (rule L35). */
 	for (uint16_t i = 0; i < config->n_groups; i++)
-		if (config->groups[i].park_timeout_us && config_group_is_blockable(config, i))
+		if (config_is_parking_hashed(config, i))
 			hash = hash_text(hash64_u64(hash, i), "park");
 	return hash;
 }
@@ -184,11 +184,13 @@ static void objects_to_core(const struct config *config, struct core_config *ret
 	for (uint16_t i = 0; i < config->n_groups; i++) {
 		memcpy(&ret->groups[i], &config->groups[i], sizeof ret->groups[i]);
 		ret->groups[i].needs_watchdog = config_group_has_watched_services(config, i);
-		if (!config_group_is_blockable(config, i) || ret->arbiter || ret->disk_timeout_us)
+		if (!config_group_is_contained(config, i) || ret->arbiter || ret->disk_timeout_us)
 			ret->groups[i].park_timeout_us = 0;
+		ret->groups[i].parking_hashed =
+			ret->groups[i].park_timeout_us && config_is_parking_hashed(config, i);
 		ret->groups[i].lease_suffices = config_lease_suffices(config, i);
 		ret->groups[i].reset_action = choose_reset_action(config, i);
-		if (config_find_parking_obstacle(config, i))
+		if (config_find_delay_obstacle(config, i))
 			ret->groups[i].failover_delay_us = 0;
 	}
 	for (uint16_t i = 0; i < config->n_resources; i++) {
@@ -221,8 +223,7 @@ static void volumes_to_core(const struct config *config, struct core_config *ret
 		for (uint8_t k = 0; k < volume->n_nodes; k++)
 			ret->volumes[i].replica_nodes |= node_bit(volume->nodes[k]);
 		ret->volumes[i].resource = config_get_volume_resource(config, i);
-		ret->volumes[i].paired =
-			volume->target || volume->back || config_get_volume_pair(config, i);
+		ret->volumes[i].paired = config_is_volume_paired(config, i);
 		ret->volumes[i].descending = volume->nodes[0] > volume->nodes[1];
 		ret->volumes[i].id = volume->id;
 	}

@@ -328,16 +328,22 @@ static uint64_t group_rules_bound(const struct schedule *s)
 	return bound;
 }
 
-/* The longest wait for an owner that may resume a group, if another node could run it (L34). */
+/*
+ * The longest wait for an owner that may resume a group (L34). It lasts for park_timeout if no
+ * other node has the data.
+ */
 static uint64_t owner_wait_bound(const struct core_config *c)
 {
 	uint64_t longest = 0;
 
 	for (uint16_t i = 0; i < c->n_groups; i++) {
-		uint64_t us =
-			c->groups[i].failover_delay_us + c->stall_timeout_us + 2 * USEC_PER_SEC;
+		const struct core_group_config *g = &c->groups[i];
+		uint64_t wait_us = i < c->n_volumes && g->park_timeout_us ? g->park_timeout_us
+									  : g->failover_delay_us;
+		uint64_t us = wait_us + c->stall_timeout_us + 2 * USEC_PER_SEC;
 
-		if (c->groups[i].park_timeout_us && us > longest)
+		if ((g->park_timeout_us || g->failover_delay_us || g->needs_watchdog) &&
+		    us > longest)
 			longest = us;
 	}
 	return longest;

@@ -115,13 +115,14 @@ static void supersede_other_instances(struct world *w, const struct node *n, uin
 	}
 }
 
-static void check_resumed_group(struct world *w, const struct node *n, uint16_t group)
+/* No instance gets a new lease after another node has run its group, parked or stopping. */
+static void check_new_lease(struct world *w, const struct node *n)
 {
 	for (unsigned int r = 0; r < n->config.n_resources; r++)
-		if (n->config.resources[r].group == group && n->resource[r].superseded)
+		if (n->resource[r].superseded)
 			world_report_violation(w, "L31",
 					       "n%u resumes g%u after another node ran it", n->id,
-					       group);
+					       n->config.resources[r].group);
 }
 
 void sim_resource_set_running(struct world *w, struct node *n, unsigned int resource, bool running)
@@ -183,8 +184,8 @@ static void schedule_for_resource(struct world *w, struct node *n, enum sim_even
 
 void sim_resource_on_logged_event(struct world *w, struct node *n, const struct event *e)
 {
-	if (e->id == EVENT_GROUP_UNPARKED)
-		check_resumed_group(w, n, e->group);
+	if (e->id == EVENT_LEASE_VALID)
+		check_new_lease(w, n);
 	for (uint16_t r = 0; w->s->by_hand && r < n->config.n_resources; r++) {
 		const struct core_resource_config *config = &n->config.resources[r];
 

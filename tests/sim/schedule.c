@@ -540,6 +540,9 @@ static void add_parking(struct schedule *s)
 			rng_chance(&rng, 700) ? rng_range_log(&rng, t / 4, 12 * t) : 0;
 		g->park_timeout_us = g->failover_delay_us + rng_range_log(&rng, 2 * t, 60 * t);
 	}
+	for (uint16_t i = 0; i < s->config.n_groups; i++)
+		if (!s->config.groups[i].park_timeout_us && rng_chance(&rng, 700))
+			s->config.groups[i].failover_delay_us = rng_range_log(&rng, t / 4, 12 * t);
 }
 
 void schedule_generate(const struct schedule_options *options, struct schedule *ret)

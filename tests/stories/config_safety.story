@@ -171,9 +171,11 @@ define a parked address
 	add the group g with FIP("ip"); g has "park_timeout = '9s'; failover_delay = '4s';"
 condition the failover is not delayed: core(n0).groups[g0].failover_delay_us = 0
 
-story each obstacle to parking cancels the failover delay (L32)
+story the failover delay needs no parking, but an owner that can return (L34)
 	a cluster of three; a parked address; core(n0).groups[g0].failover_delay_us = 4s
-	set kernel_support=KERNEL_SUPPORT_OFF; the failover is not delayed
+	set kernel_support=KERNEL_SUPPORT_OFF; core(n0).groups[g0].failover_delay_us = 4s
+	a program with a watchdog of 4s; g has "failover_delay = '4s';"
+	core(n0).groups[g0].failover_delay_us = 4s
 	a cluster of three; a parked address; the cluster has "on_quorum_loss = 'panic';"
 	the failover is not delayed
 	a cluster of three; a parked address; set groups[g0].site=yes
@@ -202,6 +204,20 @@ story an expired lease replaces a stop only if nothing can act without the lease
 	a group with a volume and "{ name = 'd'; type = 'disk'; device = '/dev/sdb'; \
 		mount_point = '/srv'; reservation = true; }"
 	not core(n0).groups[g0].lease_suffices
+
+story a group with a volume is parked if its other resources are contained too (L30)
+	a group with a volume and "{ name = 'd'; type = 'disk'; device = '/dev/holdfast/volume/v'; \
+		mount_point = '/srv'; depends = 'vr'; }"
+	it runs; g has "park_timeout = '9s';"; core(n0).groups[g0].park_timeout_us = 9s
+	# Version 0.10.0 ignores the key here, and must compute the same objects hash (L35).
+	not core(n0).groups[g0].parking_hashed; nodes may differ in that
+	a group with a volume and EXEC("r"); g has "park_timeout = '9s';"
+	core(n0).groups[g0].park_timeout_us = 0
+	a group with a volume and "{ name = 'd'; type = 'disk'; device = '/dev/sdb'; \
+		mount_point = '/srv'; reservation = true; }"
+	g has "park_timeout = '9s';"; core(n0).groups[g0].park_timeout_us = 0
+	a cluster of three; add the group g with FIP("ip"); it runs; g has "park_timeout = '9s';"
+	core(n0).groups[g0].parking_hashed; the objects differ
 
 story the core learns whether a database is in strict mode (U33)
 	a cluster of three; add a watchdog of 4s

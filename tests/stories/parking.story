@@ -19,7 +19,7 @@ story the same instance continues after a network outage of any length (L30, L33
 		a parkable group; start; the network fails for $time; restore all
 		wait 200ms; g0 on n0; nothing was restarted
 	a parkable group; start; the network fails for 30s
-	n0.g0.state = GROUP_PARKED; not n0 is leased; n0.offline_or_parked; not n0.holds_nothing
+	n0.g0.state = GROUP_PARKED; not n0 is leased; n0.offline_or_contained; not n0.holds_nothing
 	restore all; within 100ms g0 on n0; nothing was restarted
 	event GROUP_PARKED once; event GROUP_UNPARKED once; no event GROUP_ONLINE GROUP_PLACED
 
@@ -53,10 +53,41 @@ story nothing is parked while the members change
 	configure config_hash=0x200; n0 is reconfigured; wait 100ms; n0.cluster.desired.changes_members
 	the network fails for 100ms; n0 runs none of r0 r1; no event GROUP_PARKED
 
-story a service that exits while it is parked has not failed
-	a parkable group; start; r1 ends on n0; wait 100ms; g0 on n0
-	the network fails for 100ms; r1 ends on n0; wait 10ms; n0 runs none of r0
+story a service that exits while it is parked has not failed, and only that service restarts
+	a parkable group; start; r1 ends on n0; wait 100ms; g0 on n0; clear starts
+	the network fails for 100ms; r1 ends on n0; wait 1s; n0 runs r0; starts = 0
+	restore all; within 200ms g0 on n0; no event GROUP_FAILED; starts = 1
+
+define r1 is starting with $settings...
+	a parkable group with $settings; give r1 start_timeout_us=1s; set slow_start[n0]={r1}
+	boot with kernels and a stall timeout of 1s; within 5s n0.r1 = RESOURCE_STARTING; wait 100ms
+	clear events; clear starts n_stopped
+
+story a start survives the loss of the lease, and its timeout does not run meanwhile
+	r1 is starting with failover_delay_us=0; the network fails for 5s; restore all; wait 700ms
+	n0 is leased; no event RESOURCE_TIMEOUT; r1 succeeds on n0; wait 10ms; g0 is online on n0
+	nothing was restarted; event GROUP_ONLINE once
+	r1 is starting with failover_delay_us=0; the network fails for 5s; restore all
+	within 1100ms event RESOURCE_TIMEOUT
+
+story a start that ends while its group is parked is announced when the group resumes
+	r1 is starting with failover_delay_us=0; the network fails for 1s; r1 succeeds on n0; wait 1s
+	no event GROUP_ONLINE; restore all; within 200ms event GROUP_ONLINE; nothing was restarted
+
+story a start that fails while its group is parked is repeated, and is no failure
+	r1 is starting with failover_delay_us=0; the network fails for 1s; r1 fails on n0
+	clear slow_start; wait 1s; starts = 0
 	restore all; within 200ms g0 on n0; no event GROUP_FAILED
+
+story an owner that is absent during a start keeps its group for failover_delay
+	r1 is starting with failover_delay_us=1s; isolate n0; wait 500ms; reconnect n0; wait 200ms
+	r1 succeeds on n0; wait 10ms; g0 is online on n0; nothing was restarted
+
+story an address is started again after the loss of the lease, and nothing starts meanwhile (G1, G29)
+	a parkable group; set slow_start[n0]={r0}
+	boot with kernels and a stall timeout of 1s; within 5s n0.r0 = RESOURCE_STARTING; wait 10ms
+	clear starts slow_start; the network fails for 1s; n0.r0 = RESOURCE_OFFLINE; starts = 0
+	restore all; within 200ms g0 on n0; starts = 2
 
 story health checks rest while their group is parked
 	a parkable group; add monitor m0 with active_resource=r1
@@ -163,11 +194,30 @@ story a node parks nothing with a lease that is older than its configuration (L3
 	isolate n1; restore n0 n2; within 200ms n0.view.members = {n0,n2}; n0 is reconfigured
 	wait 3s; g0 on n0; event LEASE_EXPIRED; no event GROUP_PARKED
 
-story a restarted node does not vouch, but the others may be a majority without it (L31)
+story a restarted node does not vouch, but the word of one other node is enough (L31)
 	a parkable group; start; the network fails for 1s; power off n2; boot n2
 	restore n0 n2; within 1s g0 on n0; no event GROUP_UNPARKED
 	a parkable group; start; the network fails for 1s; power off n2; boot n2
 	restore all; within 1s g0 on n0; nothing was restarted
+
+story the owner's own word is not needed (L31)
+	a parkable group with failover_delay_us=5s; start; the network fails for 1s
+	power off n2; boot n2; restore n1 n2; wait 1s; event FAILOVER_DELAYED
+	restore all; within 200ms g0 on n0; nothing was restarted
+
+story the previous release vouches only for the groups that it would park itself (L35)
+	for hashed in yes no
+		a parkable group with parking_hashed=$hashed; set previous_release[n1]=yes previous_release[n2]=yes
+		start; the network fails for 1s; restore all; wait 1s; g0 on n0
+		seen[EVENT_GROUP_UNPARKED] = $hashed
+
+story nothing is parked before the lease reaches the view of a previous release (L35)
+	for previous,parked in no,1 yes,0
+		cluster of 3; give g0 park_timeout_us=1min; configure lease_us=500ms; start
+		n0 requests GROUP_MOVE of g0 to n2 -> ACCEPTED; g0 on n2; set previous_release[n1]=$previous
+		isolate n2; within 1s n0.view.members = {n0,n1}
+		isolate n0; restore n1 n2; within 200ms n2.view.members = {n1,n2}
+		wait 3s; event LEASE_EXPIRED; event GROUP_PARKED $parked times
 
 story a restarted node does not vouch for a record of the last epoch of its reserve (L31, P2)
 	a parkable group; start; isolate n0 n1 n2; power off n2; wait 1s
@@ -205,3 +255,55 @@ story a reboot is a risk while a group waits for its absent owner (G95)
 	n1 requests GROUP_MOVE of g0 -> ACCEPTED; within 200ms g0 on n1; wait 100ms
 	isolate n1; wait 1s
 	each n in n0 n2: predict(LOSS_CLEAN_STOP, $n).risk = RISK_IN_TRANSITION
+
+# ---- groups that are not parked ----
+
+define a watched group [with $settings...]
+	a parkable group with park_timeout_us=0 needs_watchdog=yes $settings
+	configure lease_margin_us=5s; give r1 stop_timeout_us=1min
+define start with slow stops: start; wait 6s; clear events; set slow[n0]={r1}
+
+story a node that is back in time gets a lease, and so feeds its watchdog, during its stop (L36)
+	for other in n0 n1
+		a watched group; start with slow stops; isolate n0 $other; wait 2s
+		n0.g0.state = GROUP_STOPPING; not n0.offline_or_contained
+		restore all; within 200ms n0 is leased; during 10s starts = 0
+		r1 succeeds on n0; within 100ms g0 on n0; starts = 2
+
+story a stop outlasts repeated losses of the lease (L36)
+	a watched group; start with slow stops
+	for time in 1..3: the network fails for 1s; restore all; within 200ms n0 is leased; wait 100ms
+
+story a stop delays the lease if the group has run elsewhere, even if it has returned (L8, L36)
+	a watched group; start with slow stops; isolate n0; within 6s g0 on n1
+	power off n1; reconnect n0; during 8s not n0 is leased
+	r1 succeeds on n0; within 1s g0 on n0
+
+story a stop delays the lease if nobody vouches (L8, L36)
+	a watched group; start with slow stops; the network fails for 1s; power off n2; boot n2
+	restore n0 n2; during 2s not n0 is leased
+
+story a stop that began under the lease delays the next lease (G17, L36)
+	a watched group; start with slow stops; n0 requests GROUP_STOP of g0 -> ACCEPTED
+	the network fails for 1s; restore all; during 2s not n0 is leased
+
+story the wait for a watched owner does not delay the takeover (L34, W3)
+	a watched group; start with slow stops; n0 loses power; during 5s not g0 on n1
+	within 100ms g0 on n1
+
+story a parked group that has to stop needs no watchdog until its stop fails (W2)
+	a parkable group with park_timeout_us=1s; start; set slow[n0]={r1}; the network fails for 2s
+	n0.g0.state = GROUP_STOPPING; n0.offline_or_contained
+	r1 fails on n0; wait 10ms; not n0.offline_or_contained
+	a parkable group; start; set slow[n0]={r1}; the network fails for 1s
+	n0 gets LEAK resource=r1 kind=LEAK_PROVEN text=""; wait 10ms; not n0.offline_or_contained
+
+story failover_delay also waits for an owner that has to stop its group (L34, L37)
+	a parkable group with park_timeout_us=0 failover_delay_us=3s; start
+	n0 loses power; within 3100ms g0 on n1; reconnect n0; boot n0; wait 1s; clear starts
+	isolate n1; wait 2s; starts = 0; reconnect n1; within 200ms g0 on n1; starts = 2
+
+story a group that has stopped in an outage of all nodes starts again in place (L37)
+	a parkable group with park_timeout_us=0; start
+	n0 loses power; within 100ms g0 on n1; reconnect n0; boot n0; wait 1s
+	the network fails for 1s; restore all; within 200ms g0 on n1

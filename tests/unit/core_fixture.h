@@ -124,7 +124,8 @@ struct world {
 	 * whose configuration has more nodes.
 	 */
 	bool no_answers[N_MAX];
-	int budget[N_MAX]; /* Actions left until the daemon freezes; -1 is unlimited. */
+	bool previous_release[N_MAX]; /* The node's heartbeats lack the section on continuity. */
+	int budget[N_MAX];	      /* Actions left until the daemon freezes; -1 is unlimited. */
 	struct deferred_work rest[N_MAX][8];
 	unsigned int n_rest[N_MAX];
 	bool hold_taken_back[N_MAX];

@@ -117,14 +117,16 @@ TEST(parked_group_fails_over_after_a_long_delay, setup, teardown)
 	assert_in_range(w->result.outage_us[0], 50 * USEC_PER_SEC, 51 * USEC_PER_SEC);
 	assert_int_equal(count_events(w, EVENT_GROUP_PARKED), 1);
 
-	/* The other nodes do not wait for an owner that cannot resume the group. */
+	/* The other nodes do not wait for an owner that stops its whole node. */
 	w->config->quorum_loss = FINAL_REBOOT;
 	run_simulation(w);
 	assert_in_range(w->result.outage_us[0], 1, USEC_PER_SEC);
 	w->config->quorum_loss = FINAL_STOP_GROUP;
+
+	/* An owner that has to stop the group can still start it again in place. */
 	w->config->kernel_support = KERNEL_SUPPORT_OFF;
 	run_simulation(w);
-	assert_in_range(w->result.outage_us[0], 1, USEC_PER_SEC);
+	assert_in_range(w->result.outage_us[0], 50 * USEC_PER_SEC, 51 * USEC_PER_SEC);
 	assert_int_equal(count_events(w, EVENT_GROUP_PARKED), 0);
 }
 

@@ -18,7 +18,7 @@
  *                 |
  *                 +--> STOP_FAILED (retried; blocks takeovers)
  *
- * An ONLINE group may also be PARKED between two leases (agent/core/group/parking.c).
+ * A STARTING or ONLINE group may also be PARKED between two leases (agent/core/group/parking.c).
  */
 #include "agent/core/state.h"
 
@@ -159,6 +159,7 @@ static void set_group_goal(struct core *c, uint16_t group, bool run)
 	g->run = run;
 	g->parked_until = HA_TIME_ZERO;
 	g->urgent = g->restarting = false;
+	g->was_parked &= !run;
 	if (!run && has_lost_right_to_run(c, group))
 		make_stop_urgent(c, g);
 	g->exclusive = run && (record->cause == CAUSE_FAILOVER || record->cause == CAUSE_LEAVE ||
@@ -347,9 +348,10 @@ static void stop_parked_group_if_needed(struct core *c, uint16_t group)
 		[PARK_END_UNASSIGNED] = "it is no longer assigned to this node",
 		[PARK_END_TIMEOUT] = "park_timeout has passed",
 		[PARK_END_REQUESTED] = "a stop was requested",
-		[PARK_END_RESOURCE] = "a resource has exited, or is to be started or stopped",
+		[PARK_END_RESOURCE] = "a resource is to be stopped, or its state is unknown",
 		[PARK_END_UNFILTERED] = "the kernel does not block all its traffic",
 		[PARK_END_CONFIG] = "the configuration has changed",
+		[PARK_END_DATA] = "its replica may no longer be the current one",
 	};
 	enum park_end reason = parking_reason_to_stop(c, group);
 
@@ -379,8 +381,8 @@ static void update_group_goal(struct core *c, uint16_t group)
 		set_group_goal(c, group, false);
 	} else if (!g->run && !g->urgent && has_lost_right_to_run(c, group)) {
 		make_stop_urgent(c, g); /* The lease has ended during a graceful stop. */
-	} else if (!g->run && g->state != GROUP_UNKNOWN && may_start_group(c, group) &&
-		   !unmanaged_blocks_start(c, group)) {
+	} else if (!g->run && g->state != GROUP_UNKNOWN && !g->outlasts_lease &&
+		   may_start_group(c, group) && !unmanaged_blocks_start(c, group)) {
 		set_group_goal(c, group, true);
 	}
 	log_maintenance_change(c, group);
@@ -618,7 +620,8 @@ static void on_start_finished(struct core *c, uint16_t index, enum resource_resu
 	e->arg[2] = result == RESOURCE_RESULT_REFUSED;
 	core_set_event_text(e, text);
 	r->state = ok ? RESOURCE_ONLINE : RESOURCE_START_FAILED;
-	if (ok)
+	/* The start may have failed because it was blocked, so the failure is not counted (L30). */
+	if (ok || core_group_is_parked(c, cfg->group))
 		return;
 	if (r->failures < UINT8_MAX)
 		r->failures++;
@@ -809,6 +812,16 @@ void group_on_upgrade(struct core *c, const struct core_event *event)
 		core_log_resource_event(c, EVENT_UPGRADE_WAIT, i);
 }
 
+/* A start that the kernel blocks may wait for the network, so its timeout does not run (L30). */
+static ha_time operation_deadline(const struct core *c, uint16_t index)
+{
+	const struct resource *r = &c->groups.resources[index];
+	bool rests = r->state == RESOURCE_STARTING && !r->killed &&
+		     core_group_is_parked(c, c->cfg.resources[index].group);
+
+	return rests ? HA_TIME_NEVER : r->deadline;
+}
+
 void group_time_out_operations(struct core *c)
 {
 	if (!ha_time_reached(c->groups.deadline, c->now))
@@ -816,7 +829,7 @@ void group_time_out_operations(struct core *c)
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
 		struct resource *r = &c->groups.resources[i];
 
-		if (!r->operation || !ha_time_reached(r->deadline, c->now))
+		if (!r->operation || !ha_time_reached(operation_deadline(c, i), c->now))
 			continue;
 		if (r->killed) {
 			on_operation_finished(c, i, RESOURCE_RESULT_TIMEOUT,
@@ -958,14 +971,17 @@ static void stop_group_resources(struct core *c, uint16_t group)
 
 /*
  * After the loss of the lease, removes the floating IPs of all groups before any service is
- * stopped, because launching many service stops would delay the removal (L3).
+ * stopped, because launching many service stops would delay the removal (L3). A parked group starts
+ * an address again later, because the filter would defeat the check for duplicates (G29).
  */
 static void stop_fips_after_lease_loss(struct core *c)
 {
 	for (uint16_t i = 0; i < c->cfg.n_resources; i++) {
 		const struct group *g = &c->groups.entries[c->cfg.resources[i].group];
+		bool starting = c->groups.resources[i].state == RESOURCE_STARTING;
 
-		if (c->cfg.resources[i].address && !g->run && g->urgent)
+		if (c->cfg.resources[i].address &&
+		    (g->run ? group_is_parked(g) && starting : g->urgent))
 			stop_resource_when_ready(c, g, i);
 	}
 }
@@ -1216,7 +1232,8 @@ static void finish_group_restart(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];
 
-	if (!g->restarting || group_has_pending_operation(c, group) || g->storage.access)
+	if (!g->restarting || group_has_pending_operation(c, group) || g->storage.access ||
+	    group_is_parked(g))
 		return;
 	g->restarting = false;
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
@@ -1258,13 +1275,17 @@ static void update_group_state(struct core *c, uint16_t group)
 	 * `goal_since`, so the last state change counts if it is later.
 	 */
 	ha_time began = ha_time_max(g->goal_since, g->since);
-	bool misplaced, resumed = g->state == GROUP_PARKED && state == GROUP_ONLINE;
+	bool resumed = g->state == GROUP_PARKED && state == GROUP_ONLINE && !g->parked_in_start;
+	bool misplaced;
 
 	if (state == g->state)
 		return;
+	g->parked_in_start = state == GROUP_PARKED && g->state != GROUP_ONLINE;
 	g->state = state;
 	g->since = c->now;
 	core_set_pending(c, TODO_PLACE | TODO_AGAIN);
+	if (g->outlasts_lease) /* The group may be waiting for the end of its stop (L36). */
+		core_set_pending(c, TODO_GROUPS);
 	if (resumed || (state != GROUP_ONLINE && state != GROUP_OFFLINE))
 		return;
 	misplaced = g->stopping_misplaced;
@@ -1281,9 +1302,13 @@ static void update_group_state(struct core *c, uint16_t group)
  * retry is waiting for something else, such as the end of maintenance mode. A deadline in the past
  * would make the daemon spin.
  */
-static ha_time resource_next_deadline(const struct core *c, const struct resource *r)
+static ha_time resource_next_deadline(const struct core *c, uint16_t index)
 {
-	return !r->operation && ha_time_reached(r->deadline, c->now) ? HA_TIME_NEVER : r->deadline;
+	const struct resource *r = &c->groups.resources[index];
+
+	if (r->operation)
+		return operation_deadline(c, index);
+	return ha_time_reached(r->deadline, c->now) ? HA_TIME_NEVER : r->deadline;
 }
 
 /* A retry reports one failure, so that other nodes can tell it from a first start (G20a). */
@@ -1313,22 +1338,20 @@ static void publish_observed_state(struct core *c)
 			.state = (uint8_t)core_get_resource_state(c, i, c->self),
 			.failures = count_reported_failures(&c->groups.resources[i]),
 		};
-		c->groups.deadline = ha_time_min(
-			c->groups.deadline, resource_next_deadline(c, &c->groups.resources[i]));
+		c->groups.deadline = ha_time_min(c->groups.deadline, resource_next_deadline(c, i));
 	}
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
 		const struct group *g = &c->groups.entries[i];
 		bool has_mark = g->failed_attempt == c->desired.groups[i].attempt;
 		uint8_t attempt = g->last_start_failed && !has_mark ? 0 : g->failed_attempt;
 
-		if (group_is_parked(g))
+		if (ha_time_before(c->now, g->parked_until))
 			c->groups.deadline = ha_time_min(c->groups.deadline, g->parked_until);
 		if (keeps_real_report(c, i))
 			continue;
 		local->groups[i] = (struct group_observed){
 			.since = g->since,
-			.state = parking_has_released_group(c, i) ? (uint8_t)GROUP_OFFLINE
-								  : g->state,
+			.state = parking_reported_state(c, i),
 			.failed_attempt = attempt,
 			.by_monitor = g->failed_cause == CAUSE_MONITOR,
 			.halted = attempt ? g->halted : g->last_start_failed,
@@ -1360,6 +1383,7 @@ void group_reconcile_all(struct core *c)
 		if (!c->groups.entries[g].run)
 			stop_group_resources(c, g);
 		update_group_state(c, g);
+		parking_track_stop(c, g);
 		finish_group_restart(c, g);
 	}
 	publish_observed_state(c);

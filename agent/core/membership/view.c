@@ -288,6 +288,8 @@ static void accept_view(struct core *c, const struct view *v)
 	local_hb(c)->promised = v->epoch;
 	local_hb(c)->accepted = *v;
 	records_observe_epoch(c, v->epoch);
+	if (!is_self(c, v->coordinator) && !c->peers[v->coordinator].header.knows_continuity)
+		c->membership.unproven_epoch = v->epoch;
 	c->membership.left_out_epoch = 0;
 	node_mask_for_each (n, votes_all_nodes(c) & ~v->members) {
 		c->peers[n].excluded_before = c->peers[n].excluded;

@@ -10,12 +10,12 @@
 /* A node that is reachable again needs up to two timeouts to join a view (V2, V3). */
 #define REJOIN_TIMEOUTS 3
 
-bool owner_wait_can_vouch(const struct core *c)
+static bool can_vouch(const struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
 		const struct group_desired *record = &c->desired.groups[g];
 
-		if (!c->cfg.groups[g].park_timeout_us || record->owner == NODE_NONE)
+		if (record->owner == NODE_NONE)
 			continue;
 		const struct peer *p = &c->peers[record->owner];
 		bool included = node_mask_has(local_hb(c)->accepted.members, record->owner);
@@ -27,14 +27,30 @@ bool owner_wait_can_vouch(const struct core *c)
 	return true;
 }
 
-bool owner_wait_is_vouched(const struct core *c)
+void owner_wait_update_report(struct core *c)
 {
+	c->connectivity.local.vouches = can_vouch(c);
+	local_hb(c)->knows_continuity = true;
+	local_hb(c)->may_continue = false;
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+		local_hb(c)->may_continue |= parking_may_outlast_lease(c, g);
+}
+
+/*
+ * Only a view without the owner can assign the group behind the owner's back. Each such view has a
+ * voucher if the vouchers and the owner are a majority (L31).
+ */
+bool owner_wait_is_vouched(const struct core *c, uint16_t group)
+{
+	uint8_t owner = c->desired.groups[group].owner;
 	node_mask vouching = 0;
 	unsigned int n;
 
 	node_mask_for_each (n, local_hb(c)->installed.members)
-		vouching |= connectivity_get_report(c, n).vouches ? node_bit(n) : 0;
-	return votes_is_majority(c, vouching);
+		if (connectivity_get_report(c, n).vouches &&
+		    (c->peers[n].header.knows_continuity || c->cfg.groups[group].parking_hashed))
+			vouching |= node_bit(n);
+	return owner != NODE_NONE && votes_is_majority(c, vouching | node_bit(owner));
 }
 
 bool owner_wait_delays_recommit(const struct core *c)
@@ -42,11 +58,13 @@ bool owner_wait_delays_recommit(const struct core *c)
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
 		uint8_t owner = c->desired.groups[g].owner;
 
-		if (c->cfg.groups[g].park_timeout_us &&
-		    node_mask_has(local_hb(c)->installed.members, owner) &&
-		    c->peers[owner].header.lease_epoch &&
-		    c->peers[owner].header.lease_epoch != local_hb(c)->installed.epoch)
-			return !owner_wait_is_vouched(c);
+		if (!node_mask_has(local_hb(c)->installed.members, owner))
+			continue;
+		const struct heartbeat_header *h = &c->peers[owner].header;
+
+		if ((h->may_continue || c->cfg.groups[g].parking_hashed) && h->lease_epoch &&
+		    h->lease_epoch != local_hb(c)->installed.epoch && !owner_wait_is_vouched(c, g))
+			return true;
 	}
 	return false;
 }
@@ -55,7 +73,7 @@ bool owner_wait_applies(const struct core *c, uint16_t group)
 {
 	uint8_t owner = c->desired.groups[group].owner;
 
-	return c->cfg.groups[group].park_timeout_us && owner != NODE_NONE &&
+	return parking_may_outlast_lease(c, group) && owner != NODE_NONE &&
 	       (!node_mask_has(local_hb(c)->installed.members, owner) ||
 		c->peers[owner].groups[group].state == GROUP_PARKED);
 }
@@ -73,15 +91,30 @@ static bool could_fail_over(const struct core *c, uint16_t group)
 	return node_set_where_group_failed(c, group);
 }
 
+/*
+ * Whether a wait could spare the group a restart or a move. An owner that has stopped the group is
+ * awaited only for its `failover_delay`, and can then start the group again in place.
+ */
+static bool is_worth_waiting_for(const struct core *c, uint16_t group, uint8_t owner)
+{
+	uint8_t state = c->peers[owner].groups[group].state;
+	ha_time at;
+	enum down_confirmation confirmation = down_get_confirmation(c, owner, &at);
+
+	if (down_implies_stopped(confirmation) && confirmation != DOWN_RELEASED)
+		return false;
+	if (confirmation == DOWN_RELEASED || state == GROUP_STOPPING || state == GROUP_OFFLINE)
+		return c->cfg.groups[group].failover_delay_us != 0;
+	return state == GROUP_STARTING || state == GROUP_ONLINE || state == GROUP_PARKED;
+}
+
 static ha_time absent_owner_deadline(const struct core *c, uint16_t group, uint64_t limit_us)
 {
 	uint8_t owner = c->desired.groups[group].owner;
 	const struct peer *p = &c->peers[owner];
-	uint8_t state = p->groups[group].state;
-	ha_time until = limit_us ? ha_time_add(p->outside_since, limit_us) : HA_TIME_ZERO, at;
+	ha_time until = limit_us ? ha_time_add(p->outside_since, limit_us) : HA_TIME_ZERO;
 
-	if ((state != GROUP_ONLINE && state != GROUP_PARKED) ||
-	    down_implies_stopped(down_get_confirmation(c, owner, &at)))
+	if (!is_worth_waiting_for(c, group, owner))
 		return HA_TIME_ZERO;
 	if (ha_time_reached(p->outside_since, c->membership.quorate_since))
 		until = ha_time_max(until, ha_time_add(c->membership.quorate_since, STRAGGLER_US));
@@ -94,7 +127,8 @@ static uint64_t extend_to_margin(const struct core *c, uint16_t group, uint64_t 
 {
 	node_mask owner = node_bit(c->desired.groups[group].owner);
 
-	if (!limit_us || limit_us >= c->cfg.lease_margin_us || down_all_confirmed(c, owner) ||
+	if ((!limit_us && !c->cfg.groups[group].needs_watchdog) ||
+	    limit_us >= c->cfg.lease_margin_us || down_all_confirmed(c, owner) ||
 	    placement_find_blocking_absentee(c, group, owner) == NODE_NONE)
 		return limit_us;
 	return c->cfg.lease_margin_us;
@@ -104,9 +138,10 @@ ha_time owner_wait_deadline(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
 	uint8_t owner = record->owner;
-	uint64_t limit_us = could_fail_over(c, group) ? c->cfg.groups[group].failover_delay_us
-						      : c->cfg.groups[group].park_timeout_us;
+	uint64_t limit_us = c->cfg.groups[group].failover_delay_us;
 
+	if (c->cfg.groups[group].park_timeout_us && !could_fail_over(c, group))
+		limit_us = c->cfg.groups[group].park_timeout_us;
 	if (record_stops_group(record) || colocation_move_is_pending(record) ||
 	    node_is_draining(c, owner) || connectivity_lacks_lease(c, owner) ||
 	    c->desired.cluster.changes_members || c->desired.cluster.changes_takeover)

@@ -314,14 +314,20 @@ static void recommit_group_record(struct core *c, uint16_t group)
 		owner = record->owner;
 	else if (s.active && (record->owner != NODE_NONE || c->cfg.arbiter))
 		owner = (uint8_t)node_mask_first(s.active);
+	bool restarts =
+		cause == CAUSE_NONE && record->version.epoch >= c->placement.cold_start_epoch;
+
 	if (owner != NODE_NONE)
 		cause = record->owner == owner ? record->cause : (uint8_t)CAUSE_CONFLICT;
 	else if (cause == CAUSE_NONE)
 		cause = CAUSE_START; /* The group was assigned to a member that does not run it. */
 	set_group_owner(c, group, owner, cause);
-	/* An administrator may start the service again where it ran, so return there (G37). */
+	/*
+	 * A group that has only lost its lease has no reason to move (L37). In maintenance mode, an
+	 * administrator may start the service again where it ran (G37).
+	 */
 	if (owner == NODE_NONE && record->target == NODE_NONE &&
-	    (core_in_maintenance_mode(c) || group_has_maintenance_flag(c, group)))
+	    (restarts || core_in_maintenance_mode(c) || group_has_maintenance_flag(c, group)))
 		record->target = last_owner;
 }
 
@@ -362,8 +368,6 @@ static bool end_owner_wait_if_due(struct core *c, uint16_t group)
  */
 static void recommit_all_records(struct core *c)
 {
-	bool vouched = owner_wait_is_vouched(c);
-
 	c->desired.recommitted = true;
 	/*
 	 * In a single-node view, the peer may still run groups, so their records are rewritten one
@@ -377,7 +381,7 @@ static void recommit_all_records(struct core *c)
 	 */
 	(void)replicas_update_records(c);
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (!vouched || !recommit_for_parked_owner(c, g))
+		if (!owner_wait_is_vouched(c, g) || !recommit_for_parked_owner(c, g))
 			recommit_group_record(c, g);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		if (c->desired.nodes[n].version.epoch)

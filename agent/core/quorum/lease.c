@@ -223,7 +223,7 @@ static bool lease_delays_recommit(const struct core *c)
 	uint64_t epoch = local_hb(c)->installed.epoch;
 
 	for (uint16_t g = 0; local_hb(c)->lease_epoch < epoch && g < c->cfg.n_groups; g++)
-		if (c->cfg.groups[g].park_timeout_us && c->desired.groups[g].owner == c->self &&
+		if (local_hb(c)->may_continue && c->desired.groups[g].owner == c->self &&
 		    c->desired.groups[g].version.epoch < epoch)
 			return true;
 	return false;

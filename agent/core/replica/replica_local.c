@@ -191,8 +191,10 @@ static bool may_connect_to_replica(const struct core *c, unsigned int v, unsigne
 		return !replicas_volume_in_use(c, v);
 	if (record->version.epoch != local_hb(c)->installed.epoch)
 		return false;
-	return !node_mask_has(record->up_to_date, c->self) || is_promoted_locally(c, v) ||
-	       c->replicas.entries[v].report.ahead ||
+	/* A connection could complete the suspended writes of an owner that has been replaced. */
+	if (is_promoted_locally(c, v))
+		return record->last_owner == c->self;
+	return !node_mask_has(record->up_to_date, c->self) || c->replicas.entries[v].report.ahead ||
 	       (node_mask_has(record->up_to_date, node) && !replicas_volume_in_use(c, v));
 }
 

@@ -23,6 +23,9 @@
  */
 #include "agent/core/state.h"
 
+/* How long a stop waits for suspended writes that the volume's record may still release (U7). */
+#define DISCARD_GRACE_US (5 * USEC_PER_SEC)
+
 static const struct core_volume_config *get_volume_config(const struct core *c, unsigned int v)
 {
 	return &c->cfg.volumes[v];
@@ -176,8 +179,9 @@ static node_mask members_with_volume_record(const struct core *c, unsigned int v
 }
 
 /*
- * Returns whether the volume is online on its recorded owner, and that node is a member. This
- * proves that the volume has not been reassigned since the record was written.
+ * Returns whether the volume is online on its recorded owner, and that node is a member with a
+ * lease. This proves that the volume has not been reassigned since the record was written. Without
+ * a lease, the volume may belong to a parked group whose node was replaced (L30).
  */
 static bool is_online_on_last_owner(const struct core *c, unsigned int v)
 {
@@ -186,6 +190,7 @@ static bool is_online_on_last_owner(const struct core *c, unsigned int v)
 
 	return resource != UINT16_MAX &&
 	       node_mask_has(local_hb(c)->installed.members, last_owner) &&
+	       c->peers[last_owner].header.lease_epoch &&
 	       c->peers[last_owner].resources[resource].state == RESOURCE_ONLINE;
 }
 
@@ -365,6 +370,37 @@ bool replicas_resource_is_volume(const struct core *c, uint16_t resource)
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++)
 		if (get_volume_config(c, v)->resource == resource)
 			return !replicas_is_clone(c, v);
+	return false;
+}
+
+static bool is_in_local_use_by(const struct core *c, unsigned int v, uint16_t group)
+{
+	uint16_t resource = get_volume_config(c, v)->resource;
+
+	return resource != UINT16_MAX && c->cfg.resources[resource].group == group &&
+	       c->groups.resources[resource].state != RESOURCE_OFFLINE;
+}
+
+enum replicas_assignment replicas_check_assignment(const struct core *c, uint16_t group)
+{
+	enum replicas_assignment result = REPLICAS_ASSIGNED;
+
+	for (unsigned int v = 0; v < c->cfg.n_volumes; v++) {
+		if (!is_in_local_use_by(c, v, group) || replicas_is_assigned_locally(c, v))
+			continue;
+		if (c->desired.volumes[v].version.epoch == local_hb(c)->installed.epoch ||
+		    replicas_record_maybe_stale(c, v))
+			return REPLICAS_LOST;
+		result = REPLICAS_UNCONFIRMED;
+	}
+	return result;
+}
+
+bool replicas_writes_are_suspended(const struct core *c, uint16_t group)
+{
+	for (unsigned int v = 0; v < c->cfg.n_volumes; v++)
+		if (is_in_local_use_by(c, v, group) && c->replicas.entries[v].report.frozen)
+			return true;
 	return false;
 }
 
@@ -653,6 +689,26 @@ static bool is_quiesced_for_other_site(const struct core *c, uint16_t group)
 	return replicas_used_by_other_site(c, group);
 }
 
+/*
+ * A service cannot stop while its writes are suspended. They are discarded only if the stop cannot
+ * wait for them, because they include data that the service has not synced (U7).
+ */
+static bool must_discard_writes(const struct core *c, unsigned int v, uint16_t group)
+{
+	const struct group_desired *record = &c->desired.groups[group];
+	const struct group *g = &c->groups.entries[group];
+	ha_time since = c->replicas.entries[v].frozen_since;
+
+	if (group_is_parked(g))
+		return false;
+	if (c->lease.valid)
+		return (record->owner != c->self || record->target_state != TARGET_ONLINE) &&
+		       ha_time_since(c->now, since) >= DISCARD_GRACE_US;
+	if (!local_hb(c)->installed.epoch || c->desired.volumes[v].last_owner != c->self)
+		return true;
+	return ha_time_since(c->now, ha_time_max(since, g->goal_since)) >= DISCARD_GRACE_US;
+}
+
 void core_get_volume_info(const struct core *c, uint8_t volume, struct core_volume_info *ret)
 {
 	const struct volume_desired *record = &c->desired.volumes[volume];
@@ -675,6 +731,9 @@ void core_get_volume_info(const struct core *c, uint8_t volume, struct core_volu
 		ret->at_other_site =
 			replicas_used_by_other_site(c, c->cfg.resources[resource].group);
 		ret->quiesced = is_quiesced_for_other_site(c, c->cfg.resources[resource].group);
+		ret->discards_writes =
+			ret->frozen &&
+			must_discard_writes(c, volume, c->cfg.resources[resource].group);
 	}
 	node_mask_for_each (n, local_hb(c)->installed.members | node_bit(c->self)) {
 		ret->on[n] = c->peers[n].volumes[volume];

@@ -29,11 +29,6 @@
 #define PROBLEM_LOG_INTERVAL_US (60 * USEC_PER_SEC)
 #define PENDING_COMMANDS_MAX	32
 #define LINK_CHECK_INTERVAL_US	(100 * USEC_PER_MSEC)
-/*
- * how long a stopping group waits for its suspended writes to be resumed; after this time, the
- * writes are aborted
- */
-#define RELEASE_GRACE_US (5 * USEC_PER_SEC)
 
 struct snapshots {
 	uint8_t n;
@@ -48,7 +43,7 @@ struct volume_replica {
 	uint8_t logged_kind;			  /* its enum volume_problem_kind */
 	bool logged_hung;
 	ha_time logged_at;
-	ha_time frozen_at; /* when writes were suspended; HA_TIME_ZERO if they are not */
+	bool released; /* The helper has been told to discard the suspended writes. */
 };
 
 /* The local state of a volume's replication to or from another site. */
@@ -476,10 +471,7 @@ static void handle_replica_report(struct volumes *v, struct volume_report *repor
 	/* with REPLICA_UNKNOWN, only the report's `problem` is valid */
 	if (report->replica_state != REPLICA_UNKNOWN)
 		post_replica_state(v, (uint8_t)index, report);
-	if (!report->promoted || !report->frozen)
-		replica->frozen_at = HA_TIME_ZERO;
-	else if (replica->frozen_at.us == 0)
-		replica->frozen_at = clock_boottime();
+	replica->released &= report->promoted && report->frozen;
 	log_replica_problem(v, replica, clock_boottime());
 }
 
@@ -774,45 +766,31 @@ static void on_writes_released(void *, bool ok, const char *problem)
 		log_warning("writes to a volume are still blocked: %s", problem);
 }
 
-/*
- * Returns whether the volume's suspended writes must be aborted so that its group can stop: at once
- * if this node has lost its lease, and after RELEASE_GRACE_US if the group is to stop or move.
- */
 static bool must_release_suspended_writes(const struct volumes *v,
-					  const struct volume_replica *replica, ha_time now)
+					  const struct volume_replica *replica)
 {
 	int volume = find_local_volume_index(v, replica->report.id);
-	uint16_t resource = volume < 0
-				    ? UINT16_MAX
-				    : config_get_volume_resource(v->ctx->config, (uint8_t)volume);
-	struct core_group_info group;
-	struct core_self_info self;
+	struct core_volume_info info;
 
-	if (resource == UINT16_MAX || !v->ctx->core)
+	if (volume < 0 || !v->ctx->core)
 		return false;
-	core_get_self_info(v->ctx->core, now, &self);
-	core_get_group_info(v->ctx->core, v->ctx->config->resources[resource].group, now, &group);
-	if (!self.lease_valid)
-		return true;
-	return (group.desired.owner != v->ctx->self ||
-		group.desired.target_state != TARGET_ONLINE) &&
-	       ha_time_since(now, replica->frozen_at) >= RELEASE_GRACE_US;
+	core_get_volume_info(v->ctx->core, (uint8_t)volume, &info);
+	return info.discards_writes;
 }
 
 /*
  * Aborts the suspended writes of a volume whose group must stop, because services cannot be stopped
  * while their writes are suspended (U7).
  */
-static void release_suspended_writes(struct volumes *v, struct volume_replica *replica, ha_time now)
+static void release_suspended_writes(struct volumes *v, struct volume_replica *replica)
 {
 	const struct volume_command command = {.type = VOLUME_ABORT_IO, .id = replica->report.id};
 
-	if (replica->frozen_at.us == 0 || replica->frozen_at.us == UINT64_MAX ||
-	    !must_release_suspended_writes(v, replica, now))
+	if (!replica->report.promoted || !replica->report.frozen || replica->released ||
+	    !must_release_suspended_writes(v, replica))
 		return;
 	if (volumes_send_command(v, &command, on_writes_released, v) >= 0)
-		/* prevents the writes from being aborted a second time */
-		replica->frozen_at = HA_TIME_NEVER;
+		replica->released = true;
 }
 
 /*
@@ -851,7 +829,7 @@ void volumes_run_timers(struct volumes *v, ha_time now)
 	for (size_t i = 0; i < VOLUMES_MAX; i++) {
 		if (!v->replicas[i].report.id)
 			continue;
-		release_suspended_writes(v, &v->replicas[i], now);
+		release_suspended_writes(v, &v->replicas[i]);
 		log_replica_problem(v, &v->replicas[i], now);
 	}
 }

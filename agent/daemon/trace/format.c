@@ -128,15 +128,16 @@ static void serialize_group_config(struct codec *c, struct core_group_config *g)
 	codec_bit(c, &flags, &g->has_priorities);
 	bool delayed = g->failback_delay_us != 0;
 	codec_bit(c, &flags, &delayed);
-	bool parks = g->park_timeout_us != 0;
-	codec_bit(c, &flags, &parks);
+	bool waits = g->park_timeout_us || g->failover_delay_us;
+	codec_bit(c, &flags, &waits);
 	codec_bit(c, &flags, &g->lease_suffices);
 	bool resets = g->reset_action != FINAL_NONE;
 	codec_bit(c, &flags, &resets);
+	codec_bit(c, &flags, &g->parking_hashed);
 	codec_bits_end(c, &flags);
 	if (resets)
 		codec_u8(c, &g->reset_action);
-	if (parks) {
+	if (waits) {
 		codec_u64(c, &g->park_timeout_us);
 		codec_u64(c, &g->failover_delay_us);
 	}

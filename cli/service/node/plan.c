@@ -356,8 +356,7 @@ static json_t *describe_plan(const struct config *config, const char *unit, cons
 	const struct group_config *group = &config->groups[r->group];
 	struct config_failover_times times;
 	json_t *nodes = json_array();
-	bool parkable =
-		config_count_nodes(config) > 2 && !config_find_parking_obstacle(config, r->group);
+	bool parkable = config_count_nodes(config) > 2 && config_can_park_group(config, r->group);
 	uint64_t pause_us = config->timing.timeout_us - config->timing.interval_us * 3 / 2 +
 			    (parkable ? group->failover_delay_us : 0);
 

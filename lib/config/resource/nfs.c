@@ -325,6 +325,7 @@ const struct resource_type resource_nfs = {
 	.check = check_nfs_config,
 	.get_prerequisite = get_prerequisite,
 	.is_self_fencing = is_self_fencing,
+	.is_contained = is_self_fencing,
 	.has_monitor = true,
 	.has_probe = true,
 };

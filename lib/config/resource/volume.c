@@ -47,6 +47,7 @@ const struct resource_type resource_volume = {
 	.keys = keys,
 	.check = check_volume_config,
 	.is_self_fencing = is_self_fencing,
+	.is_contained = is_self_fencing,
 	.has_monitor = true,
 	.has_probe = true,
 };
