@@ -5,6 +5,9 @@
  * replicas. cluster.pml covers the durability of records and the uniqueness of the coordinator, so
  * here the record is a single variable that nodes see with a delay. The model assumes no
  * cooperation from a previous owner: its daemon may freeze forever while its kernel keeps running.
+ *
+ * PARK adds the parked owner of docs/design/continuity.md. No step depends on vouching, which
+ * parking.pml checks, so the volume record alone must protect the data.
  */
 
 #define BIT(x) (1 << (x))
@@ -56,9 +59,27 @@ byte leave[2];
 bool solo[2];
 byte before[2]; /* the record before the standalone promotion began */
 
+#ifdef PARK
+/* The state of the group on a node whose replica is promoted. Only LEASED reaches clients. */
+#define LEASED	 0
+#define PARKED	 1
+#define STOPPING 2 /* without a lease; the node's own record still names it as the last owner */
+#define REPLACED 3 /* the daemon has seen a record with another last owner */
+byte phase[2];
+bool no_view[2];
+/* The peer's lease has ended (Q1), and the group is not parked on x (L31). */
+#define RELEASED(x) (!(primary[1 - (x)] && phase[1 - (x)] == LEASED) && phase[x] != PARKED)
+#else
+#define RELEASED(x) true
+#endif
+
 #define ACKNOWLEDGES(x) (primary[x] && (alone[x] || link == SAME))
+#define SUSPENDED(x)	(primary[x] && !ACKNOWLEDGES(x))
+/* DRBD reports a split brain if both replicas have begun a new data generation. */
+#define SPLIT_BRAIN	(ahead[0] && ahead[1] && !behind[0] && !behind[1])
 #define SOUND                                                      \
 	assert(!(ACKNOWLEDGES(0) && ACKNOWLEDGES(1)));             \
+	assert(!SPLIT_BRAIN);                                      \
 	assert(lost ||                                             \
 	       ((current & 1 || !known) && good[0] && has[0]) ||   \
 	       ((current & 2 || !known) && good[1] && has[1]))
@@ -74,6 +95,14 @@ inline say(m)
 inline forget(x)
 {
 	word[x] = 0; heard[x] = 0; newest[x] = false; in_row[x] = false; leave[x] = 0; solo[x] = false
+}
+
+inline demote()
+{
+#ifdef PARK
+	phase[i] = LEASED; no_view[i] = false;
+#endif
+	primary[i] = false; alone[i] = false
 }
 
 inline cut()
@@ -150,6 +179,55 @@ inline cut()
 #define SHRUNK(x) true
 #endif
 
+/* The rules for a parked owner. */
+#define MAYBE_STALE(x) (!no_view[x] && !known)
+#define LAST_OWNER(x)  (!no_view[x] && known && owner == x)
+#define RESUMES(x)     LAST_OWNER(x)
+#define TIMES_OUT(x)   (!SUSPENDED(x) || MAYBE_STALE(x))
+#define GIVES_UP(x)    (no_view[x] || MAYBE_STALE(x))
+#define DISCARDS(x)    (phase[x] == REPLACED || (phase[x] == STOPPING && GIVES_UP(x)))
+#define PROVES(x)      (phase[x] == LEASED)
+#ifdef MUTANT_RESUMES_REPLACED
+#undef RESUMES
+#define RESUMES(x) (!no_view[x] && known)
+#endif
+#ifdef MUTANT_RESUMES_STALE
+#undef RESUMES
+#define RESUMES(x) (LAST_OWNER(x) || MAYBE_STALE(x))
+#endif
+#ifdef MUTANT_PARKED_PROVES
+#undef PROVES
+#define PROVES(x) (phase[x] == LEASED || phase[x] == PARKED)
+#endif
+#ifdef MUTANT_STOPPING_PROVES
+#undef PROVES
+#define PROVES(x) (phase[x] == LEASED || phase[x] == STOPPING)
+#endif
+#ifdef MUTANT_PARKED_UNUSED
+#undef NOBODY
+#define NOBODY(x) (!outage[x] || !primary[1 - (x)] || phase[1 - (x)] != LEASED)
+#endif
+#ifdef MUTANT_DISCARDS_PARKED
+#undef DISCARDS
+#define DISCARDS(x) (phase[x] == REPLACED || (phase[x] != LEASED && GIVES_UP(x)))
+#endif
+#ifdef MUTANT_DISCARDS_IN_VIEW
+#undef GIVES_UP
+#define GIVES_UP(x) true
+#endif
+#ifdef MUTANT_TIMES_OUT
+#undef TIMES_OUT
+#define TIMES_OUT(x) true
+#endif
+#ifdef MUTANT_NEVER_GIVES_UP
+#undef GIVES_UP
+#define GIVES_UP(x) no_view[x]
+#endif
+#ifdef MUTANT_NEVER_TIMES_OUT
+#undef TIMES_OUT
+#define TIMES_OUT(x) (!SUSPENDED(x))
+#endif
+
 proctype side(byte i)
 {
 	byte o = 1 - i;
@@ -217,10 +295,14 @@ proctype side(byte i)
 		owner == i && solo[i] && word[i] == BIT(i) -> say(before[i])
 	   }
 	:: d_step { solo[i] && word[i] == before[i] && leave[i] == 1 -> solo[i] = false }
-	:: d_step { primary[i] -> primary[i] = false; alone[i] = false; SOUND }
+#ifdef PARK
+	:: d_step { ACKNOWLEDGES(i) && phase[i] != PARKED -> demote(); SOUND }
+#else
+	:: d_step { primary[i] -> demote(); SOUND }
+#endif
 	:: d_step { owner != i && !primary[i] && word[i] -> forget(i) }
 	:: d_step { /* power loss */
-		primary[i] = false; alone[i] = false; link = CUT; outage[i] = OFF; forget(i); SOUND
+		demote(); link = CUT; outage[i] = OFF; forget(i); SOUND
 	   }
 	/* The node rejoins. Earlier reports that its replica is in sync become invalid. */
 	:: d_step {
@@ -234,6 +316,52 @@ proctype side(byte i)
 		:: else
 		fi
 	   }
+
+#ifdef PARK
+	/* ---- an owner without a lease. A paused daemon takes none of its steps. ---- */
+	:: d_step { primary[i] && phase[i] == LEASED -> phase[i] = PARKED }
+	:: d_step { phase[i] != LEASED -> no_view[i] = !no_view[i] }
+	:: d_step {
+		phase[i] == PARKED && RESUMES(i) ->
+		assert(has[i] && !(primary[o] && phase[o] == LEASED)); phase[i] = LEASED
+	   }
+	/* A command stops the group, a resource exits, or no node vouches. */
+	:: d_step { phase[i] == PARKED -> phase[i] = STOPPING }
+	/* The daemon restarts without a lease. */
+	:: d_step { phase[i] == PARKED || phase[i] == STOPPING -> phase[i] = STOPPING; forget(i) }
+	:: d_step { /* park_timeout, which must not lose writes that a view could still resume */
+		phase[i] == PARKED && TIMES_OUT(i) ->
+		assert(!(SUSPENDED(i) && known && owner == i)); phase[i] = STOPPING
+	   }
+	:: d_step { phase[i] != LEASED && !no_view[i] && known && owner != i -> phase[i] = REPLACED }
+	:: d_step { /* U7 discards the suspended writes, and attaches the disk again */
+		SUSPENDED(i) && DISCARDS(i) ->
+		assert(phase[i] == REPLACED || (phase[i] == STOPPING && !LAST_OWNER(i)));
+		demote(); link = CUT; outage[i] = BOOTED; SOUND
+	   }
+	/*
+	 * U4 needs a record, and U11b and U12 restore one only while the volume is unused. The
+	 * owner must therefore be able to end this wait by itself.
+	 */
+	:: d_step {
+		SUSPENDED(i) && phase[i] != LEASED && MAYBE_STALE(i) ->
+		assert((phase[i] == PARKED -> TIMES_OUT(i) : DISCARDS(i)))
+	   }
+
+	/* ---- only nodes with a promoted replica keep their copy of the record: U11a ---- */
+	:: d_step {
+		known && primary[i] -> known = false; current = BOTH; owner = NONE;
+		if
+		:: !primary[o] -> forget(o)
+		:: else
+		fi
+	   }
+	/* The coordinator recommits that copy, with the owner's report, because it is in use. */
+	:: d_step {
+		!known && primary[i] && !no_view[i] && PROVES(i) && newest[i] && heard[i] ->
+		assert(has[i]); known = true; owner = i; current = heard[i]; SOUND
+	   }
+#endif
 
 #ifdef ROLLBACK
 	/* ---- a disk is rolled back while its node is off: U18 ---- */
@@ -258,7 +386,10 @@ proctype side(byte i)
 	/* ---- the coordinator: U4, U5 ---- */
 	:: d_step { word[i] && !newest[i] -> heard[i] = word[i]; newest[i] = true }
 	:: d_step { heard[i] && OWNS(i) -> current = heard[i]; in_row[i] = newest[i]; SOUND }
-	:: d_step { known && owner != i && IN_ROW(i) && WHOLE(i) && outage[i] != OFF -> owner = i; forget(i) }
+	:: d_step {
+		known && owner != i && IN_ROW(i) && WHOLE(i) && outage[i] != OFF && RELEASED(i) ->
+		owner = i; forget(i)
+	   }
 
 	/* ---- all state directories are lost: U11 ---- */
 	:: d_step {
