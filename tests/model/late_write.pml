@@ -10,6 +10,10 @@
  * With FORGET, the target may lose all registrations. With HANG, a daemon may hang or be cut off
  * while its kernel keeps running. With WATCHDOG, such a node is reset before its lease counts as
  * expired (W3).
+ *
+ * With PARK, node 0 may park its group as docs/design/continuity.md proposes. It keeps writing, and
+ * the other nodes may take the disk at any time until a view keeps it as the owner. The model also
+ * checks that the group never resumes after another node has mounted the disk.
  */
 
 #define N    3
@@ -19,6 +23,7 @@
 #define ONLINE	    1
 #define STOPPING    2
 #define STOP_FAILED 3
+#define PARKED	    4
 
 byte state[N];	/* state of the disk resource, as the daemon reports it */
 bool absent[N]; /* the daemon does not act, and its lease has expired */
@@ -28,9 +33,22 @@ bool stale[N];	/* another node has mounted the disk after this node */
 bool no_path[N];
 byte holder = NONE; /* the reservation holder, which is the only registered node (E1) */
 
+/* The parked owner. */
+bool no_lease[N]; /* the daemon acts, but the other nodes do not wait for it */
+bool kept;	  /* the installed view keeps the owner, so no other node takes the disk */
+#define NO_READING 0
+#define SENT	   1
+#define GOOD	   2 /* the target has answered with the owner's key */
+byte reading;
+
+#ifdef MUTANT_PARKED_STOPPED
+#define MEMBER_STOPPED(n) (!absent[n] && (state[n] == OFFLINE || state[n] == PARKED))
+#else
 #define MEMBER_STOPPED(n) (!absent[n] && state[n] == OFFLINE)
+#endif
 #define MAY_REGISTER	  (holder == i || !mounted[i])
-#define MAY_TAKE_FROM(n)  (n == i || state[n] == OFFLINE || (absent[n] && state[n] != STOP_FAILED))
+#define GIVEN_UP(n)	  ((absent[n] && state[n] != STOP_FAILED) || (no_lease[n] && !kept))
+#define MAY_TAKE_FROM(n)  (n == i || state[n] == OFFLINE || GIVEN_UP(n))
 #ifdef MUTANT_RELEASE
 #define CONFIRMED(n) true
 #else
@@ -42,8 +60,29 @@ byte holder = NONE; /* the reservation holder, which is the only registered node
 #define DRAINED (!queued[i])
 #endif
 
+/* Where the takeover waits for watchdogs, only a disk whose reservations persist is parked. */
+#if defined(WATCHDOG) && defined(FORGET) && !defined(MUTANT_PARKS_VOLATILE)
+#define MAY_PARK false
+#else
+#define MAY_PARK true
+#endif
+#ifdef MUTANT_NO_READING
+#define MAY_RESUME kept
+#else
+#define MAY_RESUME (kept && reading == GOOD)
+#endif
+
+inline end_parking()
+{
+	if
+	:: no_lease[i] -> no_lease[i] = false; kept = false; reading = NO_READING
+	:: else
+	fi
+}
+
 inline reset()
 {
+	end_parking();
 	mounted[i] = false;
 	queued[i] = false;
 	stale[i] = false
@@ -67,8 +106,8 @@ end:	do
 
 	/* ---- the daemon ---- */
 	/* Reserve and mount the disk only if no other node may be using it (E3, E6). */
-	:: d_step { !absent[i] && !no_path[i] && state[i] != ONLINE && MAY_REGISTER &&
-		    MAY_TAKE_FROM(0) && MAY_TAKE_FROM(1) && MAY_TAKE_FROM(2) ->
+	:: d_step { !absent[i] && !no_lease[i] && !no_path[i] && state[i] != ONLINE &&
+		    MAY_REGISTER && MAY_TAKE_FROM(0) && MAY_TAKE_FROM(1) && MAY_TAKE_FROM(2) ->
 		holder = i;
 		mounted[i] = true;
 		state[i] = ONLINE;
@@ -79,12 +118,15 @@ end:	do
 		state[i] = STOPPING
 	   }
 	/* A stop without a working path makes the queued writes fail (E14). */
-	:: d_step { !absent[i] && state[i] >= STOPPING && no_path[i] -> queued[i] = false }
+	:: d_step { !absent[i] && (state[i] == STOPPING || state[i] == STOP_FAILED) && no_path[i] ->
+		queued[i] = false
+	   }
 	/* A stop succeeds only when no write is queued (E13). */
 	:: d_step { !absent[i] && state[i] == STOPPING && DRAINED ->
 		mounted[i] = false;
 		stale[i] = stale[i] && queued[i];
 		state[i] = OFFLINE;
+		end_parking();
 		/*
 		 * Release the reservation only if all other nodes are known to have stopped (E8).
 		 */
@@ -100,6 +142,34 @@ end:	do
 	:: d_step { !absent[i] && state[i] == STOPPING -> state[i] = STOP_FAILED }
 #endif
 	:: d_step { reset(); state[i] = OFFLINE; absent[i] = false } /* a reboot */
+#ifdef PARK
+	:: d_step { i == 0 && !absent[i] && state[i] == ONLINE && MAY_PARK ->
+		state[i] = PARKED;
+		no_lease[i] = true
+	   }
+	/* A view is installed or lost. Only a reading that is sent afterwards counts. */
+	:: d_step { !absent[i] && state[i] == PARKED ->
+		kept = !kept;
+#ifndef MUTANT_OLD_READING
+		reading = NO_READING
+#endif
+	   }
+	:: d_step { !absent[i] && state[i] == PARKED -> reading = SENT }
+	:: d_step { state[i] == PARKED && reading == SENT && !no_path[i] && holder == i ->
+		reading = GOOD
+	   }
+	:: d_step { !absent[i] && state[i] == PARKED && MAY_RESUME ->
+		assert(!stale[i]);
+		state[i] = ONLINE;
+		end_parking()
+	   }
+	/* A reading is bad or overdue, or the group stops for another reason. */
+	:: d_step { !absent[i] && state[i] == PARKED ->
+		state[i] = STOPPING;
+		kept = false;
+		reading = NO_READING
+	   }
+#endif
 #ifdef HANG
 	:: d_step { !absent[i] ->
 		absent[i] = true;
