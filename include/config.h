@@ -594,6 +594,8 @@ bool config_group_needs_watchdog(const struct config *config, uint16_t group);
  */
 const char *config_find_parking_obstacle(const struct config *config, uint16_t group,
 					 char text[static CONFIG_OBSTACLE_SIZE]);
+/* Returns false for a single node and a fenced pair, whose running nodes always keep quorum. */
+bool config_can_lose_quorum(const struct config *config);
 bool config_can_park_group(const struct config *config, uint16_t group);
 /* Returns a static text that says why failover_delay has no effect, or NULL (rule L34). */
 const char *config_find_delay_obstacle(const struct config *config, uint16_t group);
@@ -861,11 +863,9 @@ char *config_text_add_entry(const char *text, const char *group, const char *lis
 			    const char *entry);
 char *config_text_remove_entry(const char *text, const char *group, const char *list,
 			       const char *name);
-/* Likewise, returns `text` with `keys`, such as "a = 1; ", inserted at the end of the group. */
-char *config_text_add_group_keys(const char *text, const char *group, const char *keys);
 /*
  * Likewise, returns `text` with `setting`, such as "a = 1; " or "", in place of `key`. That is a
- * key of the group itself if `resource` is NULL.
+ * key of the group itself if `resource` is NULL. A missing key is appended.
  */
 char *config_text_replace_key(const char *text, const char *group, const char *resource,
 			      const char *key, const char *setting);

@@ -88,9 +88,8 @@ static void validate_plan(struct service *s)
 /* Prints the plan without the configuration text, which may contain secrets. */
 static enum cli_exit print_json_result(const struct service *s, bool applied, const char *node)
 {
-	static const char *const internal[] = {"text",	   "needs",	   "monitor",
-					       "parkable", "mount_points", "resources",
-					       "stem",	   "volume_group", "protected"};
+	static const char *const internal[] = {"text",	    "needs", "monitor",	     "mount_points",
+					       "resources", "stem",  "volume_group", "protected"};
 	json_t *result = json_deep_copy(s->plan), *volumes = json_array(), *replica;
 	size_t k;
 

@@ -496,6 +496,28 @@ static void print_checks(const struct service *s, FILE *out)
 	}
 }
 
+/* Says what a failover, a pause and a network outage cost the service. */
+static void print_waiting(const struct service *s, FILE *out)
+{
+	json_int_t delay_us = field_get_int(s->plan, "failover_delay_us");
+	const char *obstacle = field_get_string(s->plan, "restarts_because");
+
+	if (field_equals(s->plan, "protection", "clone"))
+		return;
+	if (*obstacle)
+		text_printf(out, "A loss of quorum restarts the service, because %s.\n", obstacle);
+	if (json_array_size(field_get_array(s->plan, "nodes")) < 2)
+		return;
+	text_printf(out, "With the start of the service, a failover takes about %s.\n",
+		    text_duration(field_get_int(s->plan, "failover_us") +
+				  field_get_int(s->options, "start_us")));
+	if (delay_us)
+		text_printf(out, "That includes a wait of %s for a silent node (failover_delay).\n",
+			    text_duration(delay_us));
+	text_printf(out, "A pause of its node of up to %s causes no failover.\n",
+		    text_duration(field_get_int(s->plan, "tolerated_pause_us")));
+}
+
 /*
  * Adds the checks that have passed, and the keys for parking. This is a change of its own, because
  * it needs the running service.
@@ -504,10 +526,8 @@ static void complete_configuration(struct service *s)
 {
 	const json_t *added = s->plan;
 	FILE *out = cli_progress_stream(s->cli);
-	bool parkable = field_get_bool(added, "parkable");
 
 	s->old_text = config_fetch_text(s->cli);
-	(void)json_object_set_new(s->options, "parkable", json_boolean(parkable));
 	service_make_plan(s, "complete-service");
 	if (!field_equals(s->plan, "text", s->old_text) &&
 	    (!service_is_config_active(s->cli, s->old_text) ||
@@ -524,13 +544,7 @@ static void complete_configuration(struct service *s)
 		return;
 	}
 	print_checks(s, out);
-	if (!parkable)
-		return;
-	text_printf(out, "With the start of the service, a failover takes about %s.\n",
-		    text_duration(field_get_int(s->plan, "failover_us") +
-				  field_get_int(s->options, "start_us")));
-	text_printf(out, "A pause of its node of up to %s causes no failover.\n",
-		    text_duration(field_get_int(s->plan, "tolerated_pause_us")));
+	print_waiting(s, out);
 }
 
 /* Sets s->new_text if the configuration has changed. */

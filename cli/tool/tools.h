@@ -68,7 +68,7 @@ int edit_add_group_main(int argc, char **argv);
  * names the mode that was used because the cluster cannot protect the service without it.
  * "start_limit_us" and "stop_limit_us" in the input are the units' own timeouts.
  *
- * `complete-service` takes the same input, with the measured "start_us", "parkable", "has_data" and
+ * `complete-service` takes the same input, with the measured "start_us", "has_data" and
  * the "checks" and "container_checks" that each unit has passed. It adds the keys for parking and
  * the monitors.
  */

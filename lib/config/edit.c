@@ -235,13 +235,6 @@ char *config_text_add_entry(const char *text, const char *group, const char *lis
 	return r < 0 ? NULL : splice_text(text, at, at, more);
 }
 
-char *config_text_add_group_keys(const char *text, const char *group, const char *keys)
-{
-	const char *end = scan_list_for_entry(text, "groups", group).found.end;
-
-	return end ? splice_text(text, end - 1, end - 1, keys) : NULL;
-}
-
 /* Returns the position after the setting whose name is at `at`, including its terminator. */
 static const char *skip_setting(const char *at)
 {

@@ -308,9 +308,7 @@ static void print_parking(const struct config *config, uint16_t i, FILE *out)
 	char text[DURATION_STRLEN], reason[CONFIG_OBSTACLE_SIZE];
 	const char *obstacle = config_find_parking_obstacle(config, i, reason);
 
-	/* A node of a fenced pair keeps its quorum until the other node has powered it off. */
-	if (config_count_nodes(config) < 3 && !config_has_arbiter(config) &&
-	    !config_has_quorum_disk(config) && obstacle)
+	if (!config_can_lose_quorum(config))
 		return;
 	if (obstacle)
 		(void)fprintf(out, "    restarts after any loss of quorum, because %s\n", obstacle);

@@ -275,6 +275,12 @@ const char *config_find_parking_obstacle(const struct config *config, uint16_t g
 	return text;
 }
 
+bool config_can_lose_quorum(const struct config *config)
+{
+	return config_count_nodes(config) > 1 &&
+	       !(config_count_nodes(config) == 2 && config_fencing_breaks_tie(config));
+}
+
 bool config_can_park_group(const struct config *config, uint16_t group)
 {
 	char text[CONFIG_OBSTACLE_SIZE];

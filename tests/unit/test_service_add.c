@@ -121,6 +121,36 @@ TEST(removal_keeps_the_resources_that_the_administrator_has_added)
 	}
 }
 
+#define COMPLETE(text, fields) plan("complete-service", text, "'checks': {}, " fields)
+
+TEST(service_with_data_waits_for_a_paused_node_even_if_it_cannot_be_parked)
+{
+	const char *plain = plan("add-service", WITH_WITNESS, ADDRESS ", 'mode': 'isolate'");
+	const char *disk =
+		plan("add-service", WITH_WITNESS, ADDRESS ", " DISK ", 'mode': 'isolate'");
+
+	assert_has(COMPLETE(plain, "'has_data': true"), "failover_delay = \"3s\";");
+	assert_has(COMPLETE(plain, "'has_data': true"), "park_timeout = \"1m\";");
+	assert_lacks(COMPLETE(plain, "'has_data': false"), "failover_delay");
+	assert_has(disk, "failover_delay = \"3s\";");
+	assert_lacks(disk, "park_timeout");
+}
+
+TEST(failover_delay_follows_the_services_of_the_group)
+{
+	const char *text = plan("add-service", WITH_WITNESS, ADDRESS ", 'mode': 'isolate'");
+	const char *first = strstr(text, "{ type = ");
+
+	text = format_text(
+		"%.*s{ name = \"ip\"; type = \"fip\"; address = \"10.0.0.101/24\"; },\n%s",
+		(int)(first - text), text, first);
+	text = COMPLETE(text, "'start_us': 2000000");
+	assert_has(text, "failover_delay = \"2s\";");
+	assert_has(COMPLETE(text, "'start_us': 1000000"), "failover_delay = \"2s\";");
+	assert_has(COMPLETE(text, "'start_us': 9000000"), "failover_delay = \"4s\";");
+	assert_lacks(plan("remove-service", text, "'mode': ''"), "failover_delay");
+}
+
 /* ---- the findings on a node ---- */
 
 static struct node {

@@ -110,7 +110,7 @@ FAKE(json_t *, call_agent)(struct cli *cli, const char *method, json_t *paramete
 FAKE(void, service_make_plan)(struct service *s, const char *subcommand)
 {
 	json_t *plan = parse_json("{'group': 'app', 'resource': 'app-service', 'isolated': true, "
-				  "'resources': {'app.service': 'app-service'}, 'parkable': true, "
+				  "'resources': {'app.service': 'app-service'}, "
 				  "'nodes': ['n1', 'n2'], 'mount_points': []}");
 
 	(void)json_object_update(plan, parse_json(cluster.plan ?: "{}"));
@@ -170,7 +170,6 @@ TEST(addition_sets_its_keys_although_the_witness_is_offline)
 		   "'local_data': true, 'mode': '', 'mount_point': null, "
 		   "'read_only_shares': true}\napply add-service\n");
 	assert_has(actions, "'checks': {'app.service': {'type': 'tcp'}}");
-	assert_has(actions, "'parkable': true");
 	assert_has(actions, "apply complete-service\n");
 	assert_lacks(run(ADD, CLI_OK, ""), "local_data");
 }

@@ -31,7 +31,9 @@
 /* The first check may take this long even if the unit has no start timeout. */
 #define FIRST_WAIT_MAX_S     3600U
 #define FAILOVER_DELAY_MAX_S 4U
-#define UNITS_MAX	     9
+/* A failover costs a service with data its crash recovery, its caches and its unsynced writes. */
+#define FAILOVER_DELAY_DATA_S 3U
+#define UNITS_MAX	      9
 
 enum mode { MODE_PLAIN, MODE_ISOLATE, MODE_CLONE };
 
@@ -356,21 +358,27 @@ static json_t *describe_plan(const struct config *config, const char *unit, cons
 	const struct group_config *group = &config->groups[r->group];
 	struct config_failover_times times;
 	json_t *nodes = json_array();
-	bool parkable = config_count_nodes(config) > 2 && config_can_park_group(config, r->group);
-	uint64_t pause_us = config->timing.timeout_us - config->timing.interval_us * 3 / 2 +
-			    (parkable ? group->failover_delay_us : 0);
+	char reason[CONFIG_OBSTACLE_SIZE];
+	const char *obstacle = config_can_lose_quorum(config)
+				       ? config_find_parking_obstacle(config, r->group, reason)
+				       : NULL;
+	uint64_t delay_us =
+		config_find_delay_obstacle(config, r->group) ? 0 : group->failover_delay_us;
+	uint64_t pause_us =
+		config->timing.timeout_us - config->timing.interval_us * 3 / 2 + delay_us;
 
 	config_compute_failover_times(config, &times);
 	for (uint8_t i = 0; i < group->n_nodes; i++)
 		(void)json_array_append_new(nodes,
 					    json_string(config->nodes[group->nodes[i]].name));
 	return json_pack(
-		"{s:s, s:s, s:s, s:o, s:s, s:b, s:I, s:b, s:b, s:I}", "text", text, "group",
+		"{s:s, s:s, s:s, s:o, s:s, s:b, s:I, s:b, s:s?, s:I, s:I}", "text", text, "group",
 		group->name, "resource", r->name, "nodes", nodes, "protection",
 		name_protection(config, r), "isolated", r->isolated, "failover_us",
 		(json_int_t)config_group_takeover_time(config, r->group, &times).typical_us,
-		"waits_for_watchdog", config_watchdog_enforces(config), "parkable", parkable,
-		"tolerated_pause_us", (json_int_t)pause_us);
+		"waits_for_watchdog", config_watchdog_enforces(config), "restarts_because",
+		obstacle, "failover_delay_us", (json_int_t)delay_us, "tolerated_pause_us",
+		(json_int_t)pause_us);
 }
 
 /* Adds what only the command itself needs to a plan. */
@@ -400,12 +408,59 @@ static void describe_group(const struct service *s, const struct config *config,
 }
 
 /* Returns the plan, or NULL with the reason in s->errmsg. */
+/* Changes a key of the group, unless the result conflicts with the administrator's own values. */
+static void try_group_key(char **text, const char *group, const char *key, const char *value)
+{
+	char setting[64], errmsg[CONFIG_EDIT_ERRMSG_SIZE];
+	_cleanup_free_ char *changed = NULL;
+	struct config *next = NULL;
+
+	(void)snprintf(setting, sizeof setting, "%s = \"%s\"; ", key, value);
+	changed = config_text_replace_key(*text, group, NULL, key, setting);
+	if (!changed || edit_parse_config(changed, &next, errmsg) < 0)
+		return;
+	(void)config_free(next);
+	free(*text);
+	*text = TAKE_PTR(changed);
+}
+
+/*
+ * Sets park_timeout if the group can be parked, and raises failover_delay to what this service
+ * needs. A pause is worth waiting for about as long as the service would need to start elsewhere,
+ * but a service without data gains from that only if it can resume (L34).
+ */
+static void set_waiting_keys(struct service *s, char **text, bool has_data, unsigned int start_s)
+{
+	struct config *config = NULL;
+	char delay[16];
+
+	if (!*text || edit_parse_config(*text, &config, s->errmsg) < 0)
+		return;
+	const struct resource_config *unit = find_unit(config, s->unit);
+	const struct group_config *group = &config->groups[unit->group];
+	bool parks = config_can_lose_quorum(config) && config_can_park_group(config, unit->group);
+	unsigned int delay_s =
+		MAX(MIN(start_s, FAILOVER_DELAY_MAX_S), has_data ? FAILOVER_DELAY_DATA_S : 0);
+
+	(void)snprintf(delay, sizeof delay, "%us", delay_s);
+	if (parks && !group->park_timeout_us)
+		try_group_key(text, group->name, "park_timeout", "1m");
+	if ((parks || has_data) && !unit->everywhere && group->n_nodes > 1 &&
+	    delay_s * USEC_PER_SEC > group->failover_delay_us &&
+	    !config_find_delay_obstacle(config, unit->group))
+		try_group_key(text, group->name, "failover_delay", delay);
+	(void)config_free(config);
+}
+
 static json_t *try_mode(struct service *s, enum mode mode)
 {
 	_cleanup_free_ char *text = add_service_to_text(s, mode);
 	struct config *next = NULL;
 	json_t *plan;
 
+	/* The first start copies or recovers data, and that load may cost the node a lease. */
+	if (*s->disk || get_replica(s, 0))
+		set_waiting_keys(s, &text, true, 0);
 	(void)snprintf(s->errmsg, sizeof s->errmsg,
 		       "cannot find group %s in the configuration file", get_group_name(s));
 	if (!text || edit_parse_config(text, &next, s->errmsg) < 0)
@@ -509,13 +564,7 @@ static json_t *plan_replication(struct service *s, const struct resource_config 
 		if (get_replica(s, 0))
 			add_replica_dependencies(s, unit, &text);
 	}
-	/* A group with a volume cannot be parked, so these keys would only cause warnings. */
-	for (size_t i = 0; text && get_replica(s, 0) && i < 2; i++) {
-		_cleanup_free_ char *old = text;
-
-		text = config_text_replace_key(old, group, NULL,
-					       i ? "failover_delay" : "park_timeout", "");
-	}
+	set_waiting_keys(s, &text, true, 0);
 	(void)snprintf(s->errmsg, sizeof s->errmsg, "its entries were not found in the file");
 	if (!text || edit_parse_config(text, &next, s->errmsg) < 0)
 		return make_error("NotChanged", status_string_to_json(s->errmsg));
@@ -568,29 +617,6 @@ static json_t *plan_addition(struct service *s, const char *wanted)
 	return plan ?: make_error("NotChanged", status_string_to_json(s->errmsg));
 }
 
-/* A pause is worth waiting for about as long as the service would need to start elsewhere (L34). */
-static char *add_parking_keys(struct service *s, const struct resource_config *unit)
-{
-	const struct group_config *group = &s->config->groups[unit->group];
-	unsigned int start_s = get_seconds(s->input, "start_us");
-	_cleanup_free_ char *text = NULL;
-	struct config *next = NULL;
-	char keys[64] = "";
-	size_t n = (size_t)snprintf(keys, sizeof keys, "%s",
-				    group->park_timeout_us ? "" : "park_timeout = \"1m\"; ");
-
-	if (!group->failover_delay_us && start_s && !unit->everywhere)
-		(void)snprintf(keys + n, sizeof keys - n, "failover_delay = \"%us\"; ",
-			       MIN(start_s, FAILOVER_DELAY_MAX_S));
-	text = config_text_add_group_keys(s->text, group->name, keys);
-	/* If the administrator's own values conflict with these, they stay as they are. */
-	if (!field_get_bool(s->input, "parkable") || !text ||
-	    edit_parse_config(text, &next, s->errmsg) < 0)
-		return check_alloc(strdup(s->text));
-	(void)config_free(next);
-	return TAKE_PTR(text);
-}
-
 /* Adds what is known only when the service runs: its start time, and the checks that it passes. */
 static json_t *plan_completion(struct service *s)
 {
@@ -607,7 +633,8 @@ static json_t *plan_completion(struct service *s)
 		return make_error("NoSuchService",
 				  json_string("the service was removed meanwhile"));
 	s->progress_timeout = has_data ? "10m" : "1m";
-	text = add_parking_keys(s, unit);
+	text = check_alloc(strdup(s->text));
+	set_waiting_keys(s, &text, has_data, get_seconds(s->input, "start_us"));
 	if (*s->url && has_data && !unit->everywhere) {
 		remove_entry(&text, NULL, "monitors", name_monitor(s, s->unit, CHECK_SUFFIX, name));
 		(void)json_object_set_new(checks, s->unit, make_url_check(s));
@@ -699,6 +726,24 @@ static bool is_monitor_of_service(const struct service *s, const struct monitor_
 		 is_unit_of_service(s, &config->resources[m->target], unit)));
 }
 
+static bool is_resource_of_service(const struct service *s, const struct resource_config *r,
+				   const struct resource_config *unit)
+{
+	return is_unit_of_service(s, r, unit) || is_replica_of_service(s, r) ||
+	       (r->group == unit->group && has_suffix(r, s->name, DISK_SUFFIX));
+}
+
+/* Whether only addresses remain in the group when the service is removed. */
+static bool is_last_service(const struct service *s, const struct resource_config *unit)
+{
+	const struct resource_config *r;
+
+	for (size_t i = 0; (r = config_get_object(s->config, CONFIG_RESOURCE, i)); i++)
+		if (r->group == unit->group && !r->fip && !is_resource_of_service(s, r, unit))
+			return false;
+	return true;
+}
+
 static json_t *plan_removal(struct service *s)
 {
 	const struct config *config = s->config;
@@ -725,9 +770,14 @@ static json_t *plan_removal(struct service *s)
 	for (size_t i = 0; (r = config_get_object(config, CONFIG_RESOURCE, i)); i++) {
 		if (is_unit_of_service(s, r, unit))
 			(void)json_array_append_new(units, json_string(r->type->get_unit(r)));
-		if (!whole && (is_unit_of_service(s, r, unit) || is_replica_of_service(s, r) ||
-			       (r->group == unit->group && has_suffix(r, s->name, DISK_SUFFIX))))
+		if (!whole && is_resource_of_service(s, r, unit))
 			remove_entry(&text, group, "resources", r->name);
+	}
+	/* The delay was chosen for a service. An address gains nothing from it. */
+	if (text && !whole && is_last_service(s, unit)) {
+		_cleanup_free_ char *old = text;
+
+		text = config_text_replace_key(old, group, NULL, "failover_delay", "");
 	}
 	(void)snprintf(s->errmsg, sizeof s->errmsg, "its entries were not found in the file");
 	if (!text || edit_parse_config(text, &next, s->errmsg) < 0)
