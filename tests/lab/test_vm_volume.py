@@ -38,7 +38,7 @@ def cluster(machines):
     machines.start(len(ALL), set_up, ('san=0', 'data=1G', 'mem=512'))
 
 
-def set_up():
+def set_up(config=CONFIG):
     guest(3, 'systemctl disable --now mariadb smbd nmbd')
     install(ALL)
     for i in HOSTS:
@@ -47,7 +47,7 @@ def set_up():
     for i in ALL:
         guest(
             i,
-            f"umask 077; cat >/etc/holdfast/holdfast.conf <<'EOF'\n{CONFIG}EOF\n"
+            f"umask 077; cat >/etc/holdfast/holdfast.conf <<'EOF'\n{config}EOF\n"
             'systemctl enable --now holdfast; sync',
         )
     guest(
@@ -59,9 +59,13 @@ def set_up():
     wait('the cluster', lambda: len(((status(3) or {}).get('view') or {}).get('members', ())) == 3)
 
 
-def run_client(*command, text=None):
+def in_image():
     """Runs a program of the image on the host, which keeps the load off the slow machines."""
-    prefix = 'timeout', '8', 'ip', 'netns', 'exec', lab.NS, 'chroot', f'{lab.CACHE}/root'
+    return 'ip', 'netns', 'exec', lab.NS, 'chroot', f'{lab.CACHE}/root'
+
+
+def run_client(*command, text=None):
+    prefix = 'timeout', '8', *in_image()
     done = subprocess.run(
         [*prefix, *command], input=text, capture_output=True, text=True, check=False
     )
