@@ -4,9 +4,8 @@
  * first. The instance must never serve again once another node has been assigned the group. With
  * HUNG, A may also release a group whose disk hangs (docs/design/volumes.md, U15c).
  *
- * The model also allows what docs/design/continuity.md proposes: one node other than A is enough to
- * vouch, a node vouches despite the views that it has coordinated, and nodes may run the previous
- * release. These rules only add behaviours, so the model still covers the present ones.
+ * Nodes may run the previous release (L35), and PARKED also stands for the stop of L36. Unlike in
+ * the code, a node vouches despite the views that it has coordinated. That only adds behaviours.
  *
  * cluster.pml shows that lease expiry is a valid down confirmation, so this model has no time. It
  * has what that model omits: records that pass from view to view, and are lost in a restart.

@@ -213,7 +213,8 @@ static void log_watchdog_change(struct daemon_watchdog *watchdog, enum watchdog_
 				  watchdog_policy_time_left_us(policy, clock_boottime()), 0, "");
 		break;
 	case WATCHDOG_FED_AGAIN:
-		log_notice("all groups have stopped: the watchdog will not reset this node");
+		log_notice(
+			"the watchdog will not reset this node: it has a lease, or runs no group");
 		break;
 	case WATCHDOG_FAILING:
 		log_err("watchdog failure: %s", policy->error);

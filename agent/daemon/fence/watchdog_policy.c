@@ -190,8 +190,8 @@ enum watchdog_change watchdog_policy_update(struct watchdog_policy *policy,
 	}
 	/*
 	 * Feed only while the core makes progress. After a lease expiry, a new lease is enough to
-	 * resume feeding: a node acquires one only with all groups OFFLINE or parked (L8), so any
-	 * group that needs the watchdog was started under the new lease.
+	 * resume feeding: a node acquires one only if no other node has had a group that is not
+	 * OFFLINE here (L8, L36).
 	 */
 	if (!input->progress)
 		return WATCHDOG_UNCHANGED;
