@@ -586,7 +586,9 @@ bool config_is_group_unenforced(const struct config *config, uint16_t group);
  * lease expires (rule W3).
  */
 bool config_group_needs_watchdog(const struct config *config, uint16_t group);
-#define CONFIG_OBSTACLE_SIZE 128
+/* How long both halves of an even split wait for each other before they fence (rule X10). */
+#define CONFIG_FENCE_GRACE_US (3 * USEC_PER_SEC)
+#define CONFIG_OBSTACLE_SIZE  128
 /*
  * Returns why this group is stopped and not parked when its node's lease ends, even with
  * park_timeout. The result is static or points to `text`. Returns NULL if the group can be parked

@@ -349,6 +349,8 @@ struct core_config {
 	uint64_t fence_retry_wait_us;
 	/* additional fence delay for the lower-priority half of an even split (X10) */
 	uint64_t fence_priority_us;
+	/* how long both halves of an even split wait for each other to return (X10) */
+	uint64_t fence_grace_us;
 	struct core_node_config nodes[NODES_MAX];
 	struct core_group_config groups[GROUPS_MAX];
 	struct core_resource_config resources[RESOURCES_MAX];

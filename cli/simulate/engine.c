@@ -692,11 +692,12 @@ static int create_node_cores(struct simulator *sim, const struct cluster_snapsho
 		if (r < 0)
 			break;
 		(void)core_get_report(sim->nodes[n].core, n, &own);
-		sim->takeover_us = MAX(sim->takeover_us,
-				       (config->lease_us + config->disk_timeout_us) *
-						       (own.header.cluster.ratio ?: 1) +
-					       config->lease_margin_us + config->fence_priority_us +
-					       config->nodes[n].fence_delay_us);
+		sim->takeover_us =
+			MAX(sim->takeover_us,
+			    (config->lease_us + config->disk_timeout_us) *
+					    (own.header.cluster.ratio ?: 1) +
+				    config->lease_margin_us + config->fence_grace_us +
+				    config->fence_priority_us + config->nodes[n].fence_delay_us);
 		memcpy(sim->nodes[n].initial, own.observed_monitors,
 		       own.n_monitors * sizeof *own.observed_monitors);
 		for (uint16_t g = 0; g < own.n_groups; g++)

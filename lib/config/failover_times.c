@@ -70,8 +70,8 @@ static void compute_fence_times(const struct config *config, struct config_failo
 		 * of the node that runs more groups, and that is usually the node whose failure
 		 * needs a failover.
 		 */
-		fenced->typical_us += config->fencing.priority_us;
-		fenced->worst_us += config->fencing.priority_us + delay;
+		fenced->typical_us += CONFIG_FENCE_GRACE_US + config->fencing.priority_us;
+		fenced->worst_us += CONFIG_FENCE_GRACE_US + config->fencing.priority_us + delay;
 	}
 	times->last_level = *fenced;
 	/*

@@ -289,7 +289,8 @@ static const struct event_info catalogue[] = {
 	 "split of the cluster}. The last heartbeat was {2time} ago{text}"},
 	{EVENT_FENCE_DELAYED, EVENT_NOTICE, "fence-delayed",
 	 {"delay", "part from fence_delay", "part from priority_delay"},
-	 "fencing of node {node} is delayed by {0time} to prevent a fence race{text}"},
+	 "fencing of node {node} is delayed by {0time} in case it returns, and to prevent a fence "
+	 "race{text}"},
 	{EVENT_FENCE_STARTED, EVENT_NOTICE, "fence-started",
 	 {"level, from 1", "attempt, from 1", "incarnation", "time since the last heartbeat"},
 	 "{origin} is fencing node {node} (level {0}, attempt {1}){text}"},

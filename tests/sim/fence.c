@@ -576,7 +576,8 @@ uint64_t sim_fence_recovery_bound(const struct schedule *s)
 	uint64_t longest = 0;
 
 	for (unsigned int i = 0; i < c->n_nodes; i++) {
-		uint64_t node_us = c->nodes[i].fence_delay_us + c->fence_priority_us;
+		uint64_t node_us =
+			c->nodes[i].fence_delay_us + c->fence_grace_us + c->fence_priority_us;
 
 		for (unsigned int l = 0; l < c->nodes[i].n_fence_levels; l++)
 			node_us += (1U + c->fence_retries) * c->nodes[i].fence_timeout_us[l];

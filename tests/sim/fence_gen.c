@@ -181,6 +181,7 @@ static void gen_fence_config(struct schedule *s, struct rng *rng)
 	if (rng_chance(rng, 800))
 		c->fence_priority_us = max_us + t + t / 2 + rng_below(rng, 2 * t);
 	s->fence_check_us = rng_range_log(rng, 2 * t, 20 * t);
+	c->fence_grace_us = s->seed % 3 == 0 ? (1 + s->seed % 10) * t : 0;
 }
 
 /* ---- the cluster ---- */

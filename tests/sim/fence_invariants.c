@@ -375,7 +375,8 @@ static uint64_t fence_latency_us(const struct schedule *s, unsigned int target)
 static uint64_t race_margin_us(const struct schedule *s)
 {
 	return 3 * s->config.interval_us + 4 * (s->delay_us + s->delay_jitter_us) +
-	       4 * s->step_jitter_us + s->config.fence_priority_us / 100;
+	       4 * s->step_jitter_us +
+	       (s->config.fence_grace_us + s->config.fence_priority_us) / 100;
 }
 
 static bool any_group_online(const struct world *w)
@@ -441,8 +442,8 @@ static uint64_t race_duration_us(const struct schedule *s)
 
 	for (unsigned int i = 0; i < s->config.n_nodes; i++)
 		longest = fence_latency_us(s, i) > longest ? fence_latency_us(s, i) : longest;
-	return 4 * s->config.timeout_us + s->config.fence_priority_us + longest +
-	       2 * s->config.stall_timeout_us;
+	return 4 * s->config.timeout_us + s->config.fence_grace_us + s->config.fence_priority_us +
+	       longest + 2 * s->config.stall_timeout_us;
 }
 
 void sim_fence_end_race(struct world *w)

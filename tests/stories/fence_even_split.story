@@ -63,6 +63,20 @@ story the owner fences immediately, and its peer waits longer than a device need
 		event FENCE_DELAYED once
 		last FENCE_DELAYED has node $owner; last FENCE_DELAYED has arg[2] 200ms
 
+define a pair with a grace period
+	fencing cluster of 2 with fence_priority_us=200ms fence_grace_us=3s
+
+story a short outage powers off neither node, and a long one only the standby (X10)
+	a pair with a grace period; bring it up
+	for time in 1s 2900ms 2900ms
+		cut n0 n1; during $time g0 on n0; restore all; wait 1s
+	no event FENCE_STARTED; g0 on n0
+	cut n0 n1; during 4s g0 on n0; n1 is down; n1 has not tried to power off n0
+
+story neither node has a grace period if one runs the previous release (X10)
+	a pair with a grace period; set previous_release[n1]=yes; bring it up
+	cut n0 n1; within 150ms n1 is down
+
 story an owner without a client link does not fence the node that has one (X10)
 	2 nodes that fence with fence_priority_us=200ms
 	cut n0 n1; n0 gets PREREQ prereq=PREREQ_NO_LINK

@@ -161,6 +161,7 @@ static void make_start(struct trace_start *start)
 	c->quorum_loss = FINAL_REBOOT;
 	c->fence_retry_wait_us = 10000000;
 	c->fence_priority_us = 3000000;
+	c->fence_grace_us = 2000000;
 	c->nodes[0].n_fence_levels = 2;
 	c->nodes[0].fence_timeout_us[0] = 20000000;
 	c->nodes[0].fence_timeout_us[1] = 1ULL << 40;
@@ -628,7 +629,7 @@ static void write_seed(struct trace_start *start)
 	start->config.startup_wait_us = 400000;
 	start->config.nodes[1].votes = 1;
 	start->config.nodes[0].fence_delay_us = 0;
-	start->config.fence_priority_us = 0;
+	start->config.fence_priority_us = start->config.fence_grace_us = 0;
 	init_node(&a, start, 0);
 	init_node(&b, start, 1);
 	assert_int_equal(trace_new(SEED, start, &b.trace), 0);

@@ -26,19 +26,33 @@ static uint64_t even_split_fence_delay_us(const struct core *c)
 	return (split_half_has_priority(c, half) ? 0 : wait_us) + (serves ? 0 : 2 * wait_us);
 }
 
+/*
+ * Returns how long both halves wait before the race begins, so that a short outage powers off no
+ * node. Version 0.10.0 does not wait, and the race is fair only if both halves do (X10).
+ */
+static uint64_t even_split_grace_us(const struct core *c)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, votes_all_nodes(c))
+		if (!c->peers[n].header.knows_continuity)
+			return 0;
+	return c->cfg.fence_grace_us;
+}
+
 static void apply_fence_delay(struct core *c, uint8_t target, bool even_split)
 {
 	const struct peer_responder *responder = &c->peers[target].responder;
 	struct fence_job *job = &c->fencing.jobs[target];
 	uint64_t node_delay_us = c->cfg.nodes[target].fence_delay_us;
 	uint64_t wait_us = even_split_fence_delay_us(c);
+	uint64_t total_us = even_split_grace_us(c) + node_delay_us + wait_us;
 
 	job->due = c->now;
-	if (!even_split || (responder->daemon_gone && responder->paths) ||
-	    !(node_delay_us + wait_us))
+	if (!even_split || (responder->daemon_gone && responder->paths) || !total_us)
 		return;
-	job->due = ha_time_add(c->now, node_delay_us + wait_us);
-	core_log(c, EVENT_FENCE_DELAYED, target, node_delay_us + wait_us, node_delay_us, wait_us);
+	job->due = ha_time_add(c->now, total_us);
+	core_log(c, EVENT_FENCE_DELAYED, target, total_us, node_delay_us, wait_us);
 }
 
 static struct core_action *emit_fence_action(struct core *c, uint8_t target, uint8_t level,

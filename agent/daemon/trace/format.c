@@ -101,6 +101,7 @@ static void serialize_config_numbers(struct codec *c, struct core_config *config
 	codec_u8(c, &config->quorum_loss);
 	codec_u64(c, &config->fence_retry_wait_us);
 	codec_u64(c, &config->fence_priority_us);
+	codec_u64(c, &config->fence_grace_us);
 }
 
 static void serialize_node_config(struct codec *c, struct core_node_config *n)
