@@ -451,8 +451,9 @@ void plan_describe_problem(const struct replica *replica, const char *failure,
 {
 	const struct volume_settings *s = &replica->settings;
 	unsigned int percent = get_thin_pool_percent(replica);
-	/* DRBD's disk passes through that state whenever it is detached. */
-	bool failed = report->replica_state == REPLICA_FAILED && !replica->detaching;
+	/* DRBD's disk passes through that state whenever it is detached and attached again. */
+	bool failed = report->replica_state == REPLICA_FAILED && !replica->detaching &&
+		      !replica->attaching;
 	char *text = report->problem;
 
 	if (replica->deadlocked) {
