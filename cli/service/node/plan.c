@@ -459,7 +459,7 @@ static json_t *try_mode(struct service *s, enum mode mode)
 	json_t *plan;
 
 	/* The first start copies or recovers data, and that load may cost the node a lease. */
-	if (*s->disk || get_replica(s, 0))
+	if (*s->disk || json_object_get(s->input, "replicas"))
 		set_waiting_keys(s, &text, true, 0);
 	(void)snprintf(s->errmsg, sizeof s->errmsg,
 		       "cannot find group %s in the configuration file", get_group_name(s));
