@@ -67,8 +67,10 @@ bool parking_allows_new_lease(const struct core *c);
 void parking_on_lease_start(struct core *c);
 /* Whether nothing of a group with a volume can serve on this node without a lease (K18, U10). */
 bool parking_is_blocked_without_lease(const struct core *c, uint16_t group);
-/* Whether the group needs no watchdog: it is parked, or was parked and is stopping (W2). */
-bool parking_is_contained(const struct core *c, uint16_t group);
+/* Whether each group is OFFLINE, is parked, or was parked and stops behind the filter (W2). */
+bool parking_all_offline_or_contained(const struct core *c);
+/* Returns the flag `holds_nothing` of this node's heartbeats (Q5, L39). */
+bool parking_reports_holding_nothing(const struct core *c);
 /* Returns the enum group_state that this node's heartbeats report for the group (L36, U15c). */
 uint8_t parking_reported_state(const struct core *c, uint16_t group);
 

@@ -230,6 +230,8 @@ enum switchover_state switchover_check_colocated(const struct core *c, uint16_t 
 						 node_mask targets);
 
 /* ---- agent/core/placement/owner_wait.c: groups whose owner has lost its lease ---- */
+/* Begins or ends the wait for the other half after an outage. Call it before a proposal (L39). */
+void owner_wait_track_stragglers(struct core *c);
 /* Updates what this node's heartbeats say for L31, L32 and L35. */
 void owner_wait_update_report(struct core *c);
 /*

@@ -18,14 +18,6 @@ static ha_time groups_may_run_until(const struct core *c)
 	return c->lease.until;
 }
 
-static bool are_groups_offline_or_contained(const struct core *c)
-{
-	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
-		if (c->groups.entries[g].state != GROUP_OFFLINE && !parking_is_contained(c, g))
-			return false;
-	return true;
-}
-
 void core_get_self_info(const struct core *c, ha_time now, struct core_self_info *ret)
 {
 	ha_time startup_end = ha_time_add(c->node.started_at, core_startup_wait_us(c));
@@ -50,7 +42,7 @@ void core_get_self_info(const struct core *c, ha_time now, struct core_self_info
 		.votes_view = votes_sum(c, local_hb(c)->installed.members),
 		.lease_by_even_split = c->lease.by_even_split,
 		.holds_nothing = node_local_groups_offline(c),
-		.offline_or_contained = are_groups_offline_or_contained(c),
+		.offline_or_contained = parking_all_offline_or_contained(c),
 		.invariant_violated = c->invariant_violated,
 		.even_split = local_hb(c)->installed.epoch &&
 			      votes_is_fencing_split(c, local_hb(c)->proposed) &&

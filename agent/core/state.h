@@ -755,6 +755,7 @@ struct quorum_disk {
 	/* A node in the other half has held the disk lock since this node last renewed the lock. */
 	bool overtaken;
 	uint64_t took_us;
+	ha_time unresponsive_at;     /* when the disk was last found unresponsive (L39) */
 	ha_time slow_until;	     /* The disk is reported as slow until this time (B7a). */
 	struct qdisk_heartbeat slot; /* this node's slot as last written */
 	/*
@@ -964,6 +965,13 @@ struct core_membership_state {
 	uint64_t forgotten_epoch;
 	/* The newest accepted view whose coordinator does not read `may_continue` (L35). */
 	uint64_t unproven_epoch;
+	/*
+	 * With an arbiter: this node has neither restarted nor started a group alone since it last
+	 * shared the records of a view with its peer (L39).
+	 */
+	bool vouches_for_peer;
+	/* Until then no view without a majority is proposed; ZERO: no wait has begun (L39). */
+	ha_time stragglers_until;
 	/* When the node began to take part in the membership protocol. */
 	ha_time active_since;
 };

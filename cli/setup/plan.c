@@ -219,6 +219,8 @@ char *plan_format_config(const struct cluster_plan *plan)
 				"\t); ",
 				plan->address);
 	if (*plan->address)
-		(void)fputs(plan->n_nodes > 2 ? "park_timeout = \"1m\"; }\n);\n" : "}\n);\n", out);
+		(void)fputs(plan->n_nodes > 2 || *plan->arbiter ? "park_timeout = \"1m\"; }\n);\n"
+								: "}\n);\n",
+			    out);
 	return fclose(out) == 0 ? text : NULL;
 }

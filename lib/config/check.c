@@ -673,7 +673,8 @@ static void check_parking(const struct config *config, uint16_t index, struct co
 			       "park_timeout has no effect, because %s", obstacle);
 	else if (group->failover_delay_us && config_find_delay_obstacle(config, index))
 		config_warning(report, CONFIG_GROUP, group,
-			       "failover_delay has no effect, because %s", obstacle);
+			       "failover_delay has no effect, because %s",
+			       config_find_delay_obstacle(config, index));
 }
 
 bool config_could_isolate_group(const struct config *config, uint16_t group)

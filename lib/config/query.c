@@ -242,12 +242,11 @@ bool config_group_is_contained(const struct config *config, uint16_t group)
 	       !find_uncontained_resource(config, group);
 }
 
-const char *config_find_delay_obstacle(const struct config *config, uint16_t group)
+/* Returns why no instance of the group can outlast a lease, or NULL. */
+static const char *find_cluster_obstacle(const struct config *config, uint16_t group)
 {
 	if (config->groups[group].site)
 		return "the group runs only at the active site";
-	if (config_has_arbiter(config) || config_has_quorum_disk(config))
-		return "the cluster uses an arbiter or a quorum disk instead of a majority";
 	if (config->takeover == TAKEOVER_FENCE && config_count_nodes(config) == 2 &&
 	    config_is_even_split_possible(config))
 		return "one of the two nodes fences the other when they lose contact";
@@ -258,13 +257,20 @@ const char *config_find_delay_obstacle(const struct config *config, uint16_t gro
 	return NULL;
 }
 
+const char *config_find_delay_obstacle(const struct config *config, uint16_t group)
+{
+	if (config_has_arbiter(config))
+		return "with an arbiter, the standby takes over when an address is silent";
+	return find_cluster_obstacle(config, group);
+}
+
 const char *config_find_parking_obstacle(const struct config *config, uint16_t group,
 					 char text[static CONFIG_OBSTACLE_SIZE])
 {
 	const struct resource_config *r = find_uncontained_resource(config, group);
 
-	if (config_find_delay_obstacle(config, group))
-		return config_find_delay_obstacle(config, group);
+	if (find_cluster_obstacle(config, group))
+		return find_cluster_obstacle(config, group);
 	if (config->kernel_support == KERNEL_SUPPORT_OFF)
 		return "the eBPF lease filter is off";
 	if (!r)

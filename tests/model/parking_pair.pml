@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Spin model of a parked group in a cluster of two nodes, as docs/design/continuity.md proposes it.
+ * Spin model of a parked group in a cluster of two nodes (docs/design/parking.md, L39). It
+ * also lets the quorum disk vouch, as docs/design/continuity.md proposes.
  * Node A runs the group at first. An instance must never serve again once B has taken its group.
  *
  * The tie-breaker is a quorum disk, or with ARBITER a gateway. disk.pml shows that the disk lock is

@@ -511,7 +511,7 @@ static bool could_node_serve(const struct world *w, const struct node *n)
 
 void sim_arbiter_check_service(struct world *w)
 {
-	uint64_t bound = sim_arbiter_max_outage_us(w->s);
+	uint64_t bound = sim_arbiter_max_outage_us(w->s) + recovery_owner_wait_us(w->s);
 
 	if (!w->s->arbiter || w->now < w->arbiter.changed_at + bound || w->s->loss_permille ||
 	    w->s->impaired_ports)

@@ -114,7 +114,7 @@ static void add_random_node_fault(struct schedule *s, uint64_t at, struct rng *r
  */
 static uint64_t phase_duration_us(const struct schedule *s)
 {
-	return 3 * sim_arbiter_max_outage_us(s) / 2 + 4 * s->config.timeout_us;
+	return 3 * sim_arbiter_max_outage_us(s) / 2 + 4 * s->config.timeout_us + SIM_STRAGGLER_US;
 }
 
 static void gen_fault_phases(struct schedule *s, uint64_t at, struct rng *rng)

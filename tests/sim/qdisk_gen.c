@@ -65,7 +65,7 @@ static void gen_qdisk_timing(struct schedule *s, struct rng *rng)
 
 static uint64_t phase_duration_us(const struct schedule *s)
 {
-	return 2 * sim_qdisk_recovery_bound(s) + 4 * s->config.timeout_us;
+	return 2 * sim_qdisk_recovery_bound(s) + 4 * s->config.timeout_us + SIM_STRAGGLER_US;
 }
 
 static void gen_qdisk_cluster(struct schedule *s, unsigned int owner, struct rng *rng)

@@ -218,12 +218,11 @@ void sim_qdisk_check_service(struct world *w)
 {
 	struct sim_qdisk_checker *k = &w->qdisk.checker;
 	uint64_t since = w->now - k->changed_at;
+	uint64_t bound = sim_qdisk_recovery_bound(w->s) + recovery_owner_wait_us(w->s);
 
-	if (!w->s->qdisk_checks || since < sim_qdisk_recovery_bound(w->s) ||
-	    !possible_quorum_kinds(w, 0) ||
+	if (!w->s->qdisk_checks || since < bound || !possible_quorum_kinds(w, 0) ||
 	    (is_disk_unreliable(w) && !(possible_quorum_kinds(w, 0) & BY_MAJORITY)) ||
-	    (!any_node_past_startup(w) &&
-	     since < sim_qdisk_recovery_bound(w->s) + w->s->config.startup_wait_us))
+	    (!any_node_past_startup(w) && since < bound + w->s->config.startup_wait_us))
 		return;
 	for (unsigned int g = 0; g < w->s->config.n_groups; g++) {
 		node_mask on = w->inv.running[g];

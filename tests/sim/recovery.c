@@ -340,13 +340,28 @@ static uint64_t owner_wait_bound(const struct core_config *c)
 		const struct core_group_config *g = &c->groups[i];
 		uint64_t wait_us = i < c->n_volumes && g->park_timeout_us ? g->park_timeout_us
 									  : g->failover_delay_us;
-		uint64_t us = wait_us + c->stall_timeout_us + 2 * USEC_PER_SEC;
+		uint64_t us = wait_us + c->stall_timeout_us + SIM_STRAGGLER_US;
 
 		if ((g->park_timeout_us || g->failover_delay_us || g->needs_watchdog) &&
 		    us > longest)
 			longest = us;
 	}
 	return longest;
+}
+
+uint64_t recovery_owner_wait_us(const struct schedule *s)
+{
+	uint64_t us = owner_wait_bound(&s->config);
+	bool waits_for_half = us != 0;
+
+	for (size_t i = 0; i < s->n_faults; i++)
+		waits_for_half |=
+			!s->faults[i].dropped && (s->faults[i].type == FAULT_ARBITER ||
+						  (s->faults[i].type >= FAULT_QDISK_HANG &&
+						   s->faults[i].type <= FAULT_QDISK_CUT));
+	if (waits_for_half && (s->config.arbiter || s->config.disk_timeout_us))
+		us += SIM_STRAGGLER_US;
+	return us;
 }
 
 /*
@@ -386,7 +401,7 @@ static uint64_t compute_recovery_bound(const struct world *w, bool fencing)
 	if (schedule_has_fault(s, FAULT_HANG) || schedule_has_fault(s, FAULT_START_SLOW) ||
 	    schedule_has_fault(s, FAULT_STOP_SLOW))
 		bound += c->resources[0].start_timeout_us + c->resources[0].stop_timeout_us;
-	bound += owner_wait_bound(c);
+	bound += recovery_owner_wait_us(w->s);
 	if (s->failing) /* a failed stop is repeated every 30 s (G15) */
 		bound += 30 * USEC_PER_SEC;
 	if (fencing)

@@ -531,6 +531,8 @@ static void add_parking(struct schedule *s)
 	struct rng rng = rng_make(s->seed, 91);
 	uint64_t t = s->config.timeout_us;
 
+	s->isolated = true;
+	s->watchdog = false;
 	for (uint16_t i = 0; i < s->config.n_groups; i++) {
 		struct core_group_config *g = &s->config.groups[i];
 
@@ -543,6 +545,8 @@ static void add_parking(struct schedule *s)
 	for (uint16_t i = 0; i < s->config.n_groups; i++)
 		if (!s->config.groups[i].park_timeout_us && rng_chance(&rng, 700))
 			s->config.groups[i].failover_delay_us = rng_range_log(&rng, t / 4, 12 * t);
+	for (uint16_t i = 0; s->config.arbiter && i < s->config.n_groups; i++)
+		s->config.groups[i].failover_delay_us = 0;
 }
 
 void schedule_generate(const struct schedule_options *options, struct schedule *ret)

@@ -570,6 +570,9 @@ bool recovery_is_complete(struct world *w, char *reason, size_t size);
 node_mask recovery_quarantined_nodes(const struct world *w);
 /* Returns the time, in microseconds, within which the cluster must recover (I2). */
 uint64_t recovery_bound(const struct world *w);
+#define SIM_STRAGGLER_US (2 * USEC_PER_SEC) /* the wait for nodes that return late (L34, L39) */
+/* The longest time for which the cluster waits for an owner or for the other half (L34, L39). */
+uint64_t recovery_owner_wait_us(const struct schedule *s);
 uint64_t recovery_view_change_bound(const struct world *w);
 
 /* ---- tests/sim/trace.c ---- */

@@ -372,3 +372,30 @@ story a shared MAC address prevents neither a move nor the takeover after a clea
 story takeovers resume once the MAC addresses differ (A25)
 	both nodes use one MAC address; call report_mac n1; wait 1s; not self(n1).has_shared_mac
 	they lose each other; n1 runs for 2s; n1 serves
+
+# ---- an outage of both nodes (docs/design/parking.md, L39) ----
+
+define n1 serves with a park_timeout of $time
+	two nodes; configure kernel=yes groups[0].park_timeout_us=$time
+	start n1; n1 runs for 2s; start n0; n0 catches up with n1; they hear each other; wait 3s
+	n1 serves; n0 waits
+define the network fails: they lose each other; set n0.arbiter=no n1.arbiter=no; wait 5s
+
+story the owner keeps its address, whichever node reaches the arbiter first
+	for time in 0 1min: for first in n0 n1
+		n1 serves with a park_timeout of $time; the network fails
+		set $first.arbiter=yes; wait 1s; set n0.arbiter=yes n1.arbiter=yes; they hear each other
+		wait 2s; n1 serves; n0 waits; self(n1).lease_valid
+		(n1.last[EVENT_GROUP_UNPARKED].id != 0) = ($time != 0)
+
+story an owner that reaches only the arbiter starts its address again
+	n1 serves with a park_timeout of 1min; the network fails; set n1.arbiter=yes; wait 5s
+	n1 serves; self(n1).lease_valid; n1 has no event GROUP_UNPARKED
+
+story an address does not resume after the peer has served it, even if that has ended
+	n1 serves with a park_timeout of 1min; the network fails; set n0.arbiter=yes; wait 5s
+	n0 serves; set n0.arbiter=no; wait 2s
+	they hear each other; wait 3s; n1 has no event GROUP_UNPARKED
+
+story a parked owner that receives nothing does not prevent the takeover (A3)
+	n1 serves with a park_timeout of 1min; n0 is not heard; set n1.arbiter=no; wait 3s; n0 serves

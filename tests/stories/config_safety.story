@@ -159,13 +159,14 @@ story the core learns which groups need the watchdog (W3, K18, A5)
 	put (FIP("ip") ",") after "resources = ("; db accepts the risk
 	not config_isolation_counts(g0)
 
-story only a group that the lease filter blocks is parked, and only under a majority (L32)
+story only a group that the lease filter blocks is parked (L30, L35)
 	a cluster of three; a unit that is isolated; set groups[g0].park_timeout_us=9s
 	core(n0).groups[g0].park_timeout_us = 9s
 	a program with a watchdog of 4s; set groups[g0].park_timeout_us=9s
 	core(n0).groups[g0].park_timeout_us = 0
 	a cluster of two; the cluster has "arbiter = '10.0.0.9';"; add the group g with FIP("ip")
-	set groups[g0].park_timeout_us=9s; core(n0).groups[g0].park_timeout_us = 0
+	set groups[g0].park_timeout_us=9s; core(n0).groups[g0].park_timeout_us = 9s
+	not core(n0).groups[g0].parking_hashed
 
 define a parked address
 	add the group g with FIP("ip"); g has "park_timeout = '9s'; failover_delay = '4s';"
@@ -184,7 +185,7 @@ story the failover delay needs no parking, but an owner that can return (L34)
 	the failover is not delayed
 	a cluster of two; a parked address
 	add "quorum_disk = { device = '/dev/a'; id = '0123456789abcdef'; };"
-	the failover is not delayed; core(n0).groups[g0].park_timeout_us = 0
+	core(n0).groups[g0].failover_delay_us = 4s; not core(n0).groups[g0].parking_hashed
 
 story a watchdog does not protect services with an arbiter (A1)
 	a cluster of two; the cluster has "arbiter = '10.0.0.9';"; add a watchdog of 4s

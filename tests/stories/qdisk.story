@@ -145,3 +145,31 @@ story records from before a reinstallation are not revived by a node that runs a
 	shared[n0].cluster.mode = CLUSTER_SUSPENDED
 	reinstall both; within 2s g0 on n0; wait 500ms
 	power off n0; n1 takes over; during 500ms g0 on n1
+
+# ---- parking (docs/design/parking.md, L39) ----
+
+define a parkable group with $settings...
+	disk cluster of 2; configure disk_timeout_us=100ms stall_timeout_us=100ms; add kernels
+	give g0 park_timeout_us=1min $settings
+	boot all; within 3s g0 on n0; wait 500ms; clear events; clear starts n_stopped
+condition the same instance runs: g0 on n0 and starts = 0 and n_stopped = 0
+
+story a paused owner keeps its group although the other node has taken the disk lock
+	a parkable group with failover_delay_us=3s; freeze n0; wait 2s; n1 has the disk lock
+	thaw n0; wait 500ms; the same instance runs; event GROUP_UNPARKED
+	power off n0; during 3s not g0 on n1; within 200ms g0 on n1
+
+story the same instance continues after an outage of the network and of the disk
+	for first in n0 n1
+		a parkable group with failover_delay_us=0; cut n0 n1; cut all from the disk; wait 5s
+		reconnect $first to the disk; wait 1s; reconnect all to the disk; restore all
+		wait 500ms; the same instance runs
+
+story a half waits only 2 s for the other half
+	for lost,survivor in n0,n1 n1,n0
+		a parkable group with failover_delay_us=0; cut n0 n1; cut all from the disk; wait 5s; power off $lost
+		reconnect all to the disk; within 2300ms g0 on $survivor; no event GROUP_UNPARKED
+
+story an instance does not resume after the other half has run its group
+	a parkable group with failover_delay_us=0; cut n0 n1; cut n0 from the disk; within 500ms g0 on n1
+	power off n1; reconnect n0 to the disk; within 3s g0 on n0; no event GROUP_UNPARKED

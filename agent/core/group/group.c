@@ -160,6 +160,8 @@ static void set_group_goal(struct core *c, uint16_t group, bool run)
 	g->parked_until = HA_TIME_ZERO;
 	g->urgent = g->restarting = false;
 	g->was_parked &= !run;
+	if (run && arbiter_in_single_node_view(c))
+		c->membership.vouches_for_peer = false;
 	if (!run && has_lost_right_to_run(c, group))
 		make_stop_urgent(c, g);
 	g->exclusive = run && (record->cause == CAUSE_FAILOVER || record->cause == CAUSE_LEAVE ||

@@ -10,7 +10,9 @@ bool parking_may_outlast_lease(const struct core *c, uint16_t group)
 {
 	const struct core_group_config *cfg = &c->cfg.groups[group];
 
-	return !c->cfg.arbiter && !c->cfg.disk_timeout_us && !cfg->site &&
+	if (c->cfg.arbiter)
+		return !cfg->site && cfg->park_timeout_us;
+	return !cfg->site &&
 	       (cfg->park_timeout_us || cfg->failover_delay_us || cfg->needs_watchdog);
 }
 
@@ -22,6 +24,9 @@ static enum park_end reason_to_give_up(const struct core *c, uint16_t group)
 	if (record_stops_group(record) || local_hb(c)->mode != NODE_MODE_ONLINE)
 		return PARK_END_REQUESTED;
 	if (record->owner != c->self)
+		return PARK_END_UNASSIGNED;
+	/* An arbiter cannot tell whether the peer has taken the group meanwhile (L39). */
+	if (!c->lease.valid && arbiter_in_single_node_view(c))
 		return PARK_END_UNASSIGNED;
 	if (!parking_may_outlast_lease(c, group) || c->desired.cluster.changes_members ||
 	    c->desired.cluster.changes_takeover ||
@@ -164,11 +169,30 @@ void parking_on_lease_start(struct core *c)
 	}
 }
 
-bool parking_is_contained(const struct core *c, uint16_t group)
+static bool is_contained(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
 
 	return group_is_parked(g) || (g->was_parked && is_filtered(c, group));
+}
+
+bool parking_all_offline_or_contained(const struct core *c)
+{
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+		if (c->groups.entries[g].state != GROUP_OFFLINE && !is_contained(c, g))
+			return false;
+	return true;
+}
+
+/*
+ * With an arbiter, a node that hears its peer takes over only after this report (A3). A parked
+ * group must not prevent that, and need not, because it resumes only on that node's word (L39).
+ */
+bool parking_reports_holding_nothing(const struct core *c)
+{
+	return node_local_holds_nothing(c) ||
+	       (c->cfg.arbiter && !c->lease.valid && !node_local_groups_offline(c) &&
+		parking_all_offline_or_contained(c));
 }
 
 bool parking_is_blocked_without_lease(const struct core *c, uint16_t group)

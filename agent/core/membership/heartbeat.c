@@ -113,7 +113,7 @@ const struct heartbeat *core_build_heartbeat(struct core *c, ha_time now)
 	h->etcd_ok = site_record_is_valid(c, now);
 	h->quarantined = quarantine_local_set(c);
 	h->left_out_epochs = epoch_distance_u16(c->membership.left_out_epoch, h->accepted.epoch);
-	h->holds_nothing = node_local_holds_nothing(c);
+	h->holds_nothing = parking_reports_holding_nothing(c);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		h->peer[n] = build_peer_entry(c, n, now);
 	request_fill_heartbeat(c, h);

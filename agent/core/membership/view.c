@@ -452,6 +452,9 @@ static ha_time earliest_proposal_time(const struct core *c)
 	 */
 	bool single_node = c->cfg.arbiter && local_hb(c)->proposed == node_bit(c->self);
 
+	if (!votes_is_majority(c, local_hb(c)->proposed) &&
+	    ha_time_before(c->now, c->membership.stragglers_until))
+		return c->membership.stragglers_until;
 	if (proposal_only_removes_nodes(c, local_hb(c)->proposed) || is_large_full_cold_start(c))
 		return HA_TIME_ZERO;
 	return ha_time_add(single_node ? c->membership.active_since : c->membership.proposed_since,
@@ -599,6 +602,7 @@ void view_run_membership_protocol(struct core *c)
 	update_proposed_members(c);
 	local_hb(c)->agreed = ha_time_reached(membership_agreed_at(c), c->now);
 	split_discount_down_voters(c);
+	owner_wait_track_stragglers(c);
 	if (local_hb(c)->proposed) {
 		propose_view_if_ready(c);
 		accept_peer_proposal(c);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Decides whether a group stays assigned to an owner that has lost its lease, so that the owner can
- * resume the parked group (docs/design/parking.md, L31, L32 and L34).
+ * resume the parked group (docs/design/parking.md, L31 to L35 and L39).
  */
 #include "agent/core/state.h"
 
@@ -27,9 +27,21 @@ static bool can_vouch(const struct core *c)
 	return true;
 }
 
+/* With an arbiter, each node writes records alone, so epochs do not show a takeover (L39). */
+static bool can_vouch_for_peer(struct core *c)
+{
+	bool shared = local_hb(c)->installed.epoch && !arbiter_in_single_node_view(c) &&
+		      node_has_accepted_view(c, c->self);
+
+	for (uint16_t g = 0; shared && g < c->cfg.n_groups; g++)
+		shared = c->desired.groups[g].version.epoch == local_hb(c)->installed.epoch;
+	c->membership.vouches_for_peer |= shared;
+	return c->membership.vouches_for_peer;
+}
+
 void owner_wait_update_report(struct core *c)
 {
-	c->connectivity.local.vouches = can_vouch(c);
+	c->connectivity.local.vouches = c->cfg.arbiter ? can_vouch_for_peer(c) : can_vouch(c);
 	local_hb(c)->knows_continuity = true;
 	local_hb(c)->may_continue = false;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
@@ -74,6 +86,7 @@ bool owner_wait_applies(const struct core *c, uint16_t group)
 	uint8_t owner = c->desired.groups[group].owner;
 
 	return parking_may_outlast_lease(c, group) && owner != NODE_NONE &&
+	       !arbiter_in_single_node_view(c) &&
 	       (!node_mask_has(local_hb(c)->installed.members, owner) ||
 		c->peers[owner].groups[group].state == GROUP_PARKED);
 }
@@ -116,7 +129,9 @@ static ha_time absent_owner_deadline(const struct core *c, uint16_t group, uint6
 
 	if (!is_worth_waiting_for(c, group, owner))
 		return HA_TIME_ZERO;
-	if (ha_time_reached(p->outside_since, c->membership.quorate_since))
+	/* A half has waited before it formed its view, if it had a reason to (L39). */
+	if (ha_time_reached(p->outside_since, c->membership.quorate_since) &&
+	    votes_is_majority(c, local_hb(c)->installed.members))
 		until = ha_time_max(until, ha_time_add(c->membership.quorate_since, STRAGGLER_US));
 	return until.us && p->reachable ? ha_time_add(until, REJOIN_TIMEOUTS * c->cfg.timeout_us)
 					: until;
@@ -172,4 +187,50 @@ node_mask owner_wait_spared_nodes(struct core *c)
 		spared |= node_bit(owner);
 	}
 	return spared;
+}
+
+/* Whether a node is missing that was heard until shortly before the lease ended, and may be on. */
+static bool is_straggler_missing(const struct core *c)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, votes_all_nodes(c) & ~local_hb(c)->proposed &
+				       ~c->quorum.admin_confirmed) {
+		const struct peer *p = &c->peers[n];
+
+		if (p->verified && !p->left_incarnation &&
+		    ha_time_since(c->lease.grants_after, p->header_received) <
+			    local_hb(c)->lease_us + STRAGGLER_US)
+			return true;
+	}
+	return false;
+}
+
+static bool is_any_group_parked_on(const struct core *c, node_mask nodes)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, nodes)
+		for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+			if (c->peers[n].groups[g].state == GROUP_PARKED)
+				return true;
+	return false;
+}
+
+void owner_wait_track_stragglers(struct core *c)
+{
+	struct core_membership_state *m = &c->membership;
+	ha_time lost_at = c->cfg.arbiter ? c->connectivity.lost_at : c->qdisk.unresponsive_at;
+	node_mask half = local_hb(c)->proposed;
+
+	if (!c->cfg.arbiter && !c->cfg.disk_timeout_us)
+		return;
+	if (local_hb(c)->installed.epoch || c->lease.number <= 1 || !is_straggler_missing(c)) {
+		m->stragglers_until = HA_TIME_ZERO;
+		return;
+	}
+	/* The wait begins only once, so that a flapping tie-breaker cannot prevent a takeover. */
+	if (!m->stragglers_until.us && !votes_is_majority(c, half) && votes_is_quorate(c, half) &&
+	    (ha_time_reached(c->lease.grants_after, lost_at) || is_any_group_parked_on(c, half)))
+		m->stragglers_until = ha_time_add(c->now, STRAGGLER_US);
 }

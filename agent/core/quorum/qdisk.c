@@ -786,6 +786,8 @@ void qdisk_update_state(struct core *c)
 	if (d->round && ha_time_since(c->now, d->sent) >= qdisk_lock_duration_us(c))
 		mark_disk_lost(c, "no answer");
 	local_hb(c)->qdisk_ok = is_disk_responsive(c);
+	if (!local_hb(c)->qdisk_ok)
+		d->unresponsive_at = c->now;
 }
 
 void qdisk_start_cycle_if_due(struct core *c)
