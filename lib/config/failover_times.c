@@ -317,12 +317,13 @@ static void print_parking(const struct config *config, uint16_t i, FILE *out)
 			out, "    continues without a restart after a loss of quorum of up to %s\n",
 			format_duration(text, group->park_timeout_us));
 	else
-		(void)fprintf(
-			out,
-			"    restarts after any loss of quorum. To avoid that, set park_timeout = \"1m\"%s\n",
-			config_find_delay_obstacle(config, i)
-				? ""
-				: ",\n    and for a service that starts slowly also failover_delay = \"4s\"");
+		(void)fprintf(out,
+			      "    restarts after any loss of quorum. "
+			      "To avoid that, set park_timeout = \"1m\"%s\n",
+			      config_find_delay_obstacle(config, i)
+				      ? ""
+				      : ",\n    and for a service that starts slowly also "
+					"failover_delay = \"4s\"");
 }
 
 static void print_group_downtime(const struct config *config, uint16_t i,

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Spin model of a parked group in a cluster of two nodes (docs/design/parking.md, L39). It
- * also lets the quorum disk vouch, as docs/design/continuity.md proposes.
+ * Spin model of a parked group in a cluster of two nodes (docs/design/parking.md, L39).
  * Node A runs the group at first. An instance must never serve again once B has taken its group.
  *
  * The tie-breaker is a quorum disk, or with ARBITER a gateway. disk.pml shows that the disk lock is
@@ -33,7 +32,7 @@ byte version[2];	       /* of the group's record: epoch * 4 + counter */
 bool names_a[2];	       /* The record names A as the owner. */
 byte state = ON, lease = 1;    /* of A; `lease` is its lease epoch, or 0 */
 byte began_in = 1;	       /* the epoch in which A's lease began */
-byte started_in = 1;	       /* the epoch in which A's instance was started */
+byte started_in = 1;	       /* the epoch in which A's instance was started or adopted */
 bool displaced;		       /* B has taken the group while A's instance existed. */
 bool b_vouches = true;	       /* no restart or takeover since the last common recommit */
 byte proposed = 3;	       /* mask of the epochs that are in use */
@@ -48,7 +47,14 @@ byte holder = 2;	     /* the node with the lock; 2: none */
 byte reserved;		     /* highest epoch of a view of one node (B12) */
 byte stored_version = FIRST; /* B's copy of the record */
 bool stored_names_a = true;
-bool same_b = true;	     /* B's slot has the incarnation that it had during A's last lease. */
+byte slot_epoch;	     /* the highest epoch in B's slot */
+byte excluded, unknown;	     /* of B, as in parking.pml */
+
+#ifdef ARBITER
+#define B_VOUCHES b_vouches
+#else
+#define B_VOUCHES (EPOCH(version[B]) >= unknown) /* L31 */
+#endif
 
 #define SAFE !(displaced && lease && state != OFF)
 
@@ -68,6 +74,10 @@ inline forget_reports(i)
 
 inline accept(n, e, m)
 {
+#ifndef ARBITER
+	unknown = ((n) == B && excluded > unknown -> excluded : unknown);
+	excluded = ((n) == B && (m) == BIT(B) -> e : excluded);
+#endif
 	promised[n] = e; accepted[n] = m;
 	forget_reports(n)
 }
@@ -92,12 +102,15 @@ inline hear(j, i)
 	fi;
 	if
 	:: (j) == 0 && TOGETHER && version[0] == version[1] ->
-		synced = true; seen_vouches = b_vouches; seen_state = state; seen_lease = lease
+		synced = true; seen_vouches = B_VOUCHES; seen_state = state; seen_lease = lease
 	:: else
 	fi
 }
 
-/* A deposed coordinator cannot displace an instance that a later view has started. */
+/*
+ * Only a node whose clock stood still acts after it has lost the lock (L6). That does not count
+ * against an instance that a later view has started, or has adopted under its lease.
+ */
 inline take()
 {
 #ifdef ARBITER
@@ -131,7 +144,7 @@ inline acquire_lock(i)
 #ifdef MUTANT_NO_WORD
 #define VOUCHED true
 #else
-#define VOUCHED (B == 0 -> b_vouches : seen_vouches)
+#define VOUCHED (B == 0 -> B_VOUCHES : seen_vouches)
 #endif
 #define MAY_KEEP (names_a[0] && \
 	(VOUCHED && (STATE == ON || STATE == PARKED) || STATE == ON && LEASE == promised[0]))
@@ -147,18 +160,15 @@ inline acquire_lock(i)
 #endif
 #else
 #define TIE_BREAKER(i,e) (holder == (i) && (e) > reserved)
-#ifdef MUTANT_ANY_INCARNATION
+#ifdef MUTANT_ANY_SLOT
 #define DISK_VOUCHES (holder == A)
+#elif defined(MUTANT_SAME_EPOCH)
+#define DISK_VOUCHES (holder == A && slot_epoch <= EPOCH(version[A]))
 #else
-#define DISK_VOUCHES (holder == A && same_b)
+#define DISK_VOUCHES (holder == A && slot_epoch < EPOCH(version[A]))
 #endif
 #define A_KEEPS (DISK_VOUCHES && (state == ON || state == PARKED) || \
 	state == ON && lease == promised[A])
-#ifdef MUTANT_UNSTORED
-#define STORED true
-#else
-#define STORED (stored_version == version[B])
-#endif
 #endif
 
 #define ASSIGNED (names_a[A] && RECOMMITTED(A))
@@ -177,7 +187,8 @@ inline acquire_lock(i)
 #define GOES_ALONE(i,e)                                                                        \
 	:: d_step { (e) <= EMAX && !((proposed >> (e)) & 1) && (e) > promised[i] &&            \
 		TIE_BREAKER(i, e) -> proposed = proposed | BIT(e); accept(i, e, BIT(i));       \
-		reserved = e; printf("%d installs view %d alone\n", i, e) }
+		reserved = e; slot_epoch = ((i) == B -> e : slot_epoch);                       \
+		printf("%d installs view %d alone\n", i, e) }
 
 inline begin(i)
 {
@@ -198,7 +209,9 @@ active proctype cluster()
 	:: d_step { IN_SYNC && MAY_WRITE(0) && (names_a[0] || !RECOMMITTED(0)) -> CLEAR_OWNER(0) }
 	:: d_step { IN_SYNC && RECOMMITTED(0) && MAY_WRITE(0) && !names_a[0] -> ASSIGN_A(0) }
 
-	:: d_step { ALONE(A) && !RECOMMITTED(A) && names_a[A] && A_KEEPS -> KEEP_OWNER(A) }
+	:: d_step { ALONE(A) && !RECOMMITTED(A) && names_a[A] && A_KEEPS ->
+		started_in = (state == ON && lease == promised[A] -> lease : started_in);
+		KEEP_OWNER(A) }
 	:: d_step { ALONE(A) && MAY_WRITE(A) && (names_a[A] || !RECOMMITTED(A)) -> CLEAR_OWNER(A) }
 	:: d_step { ALONE(A) && RECOMMITTED(A) && MAY_WRITE(A) && !names_a[A] -> ASSIGN_A(A) }
 
@@ -206,26 +219,23 @@ active proctype cluster()
 	:: d_step { ALONE(B) && !RECOMMITTED(B) && (!lease || state == OFF) -> /* A5, A7 */
 		CLEAR_OWNER(B); take() }
 #else
-	:: d_step { ALONE(B) && !RECOMMITTED(B) && names_a[B] && b_vouches -> KEEP_OWNER(B) }
+	:: d_step { ALONE(B) && !RECOMMITTED(B) && names_a[B] && B_VOUCHES -> KEEP_OWNER(B) }
 	:: d_step { ALONE(B) && MAY_WRITE(B) && (names_a[B] || !RECOMMITTED(B)) -> CLEAR_OWNER(B) }
-	:: d_step { ALONE(B) && RECOMMITTED(B) && !names_a[B] && STORED &&
+	:: d_step { ALONE(B) && RECOMMITTED(B) && !names_a[B] &&
 		(!lease || began_in > promised[B]) -> take() } /* Q1, B11 */
 	:: d_step { ALONE(B) && holder == B || TOGETHER && version[A] == version[B] ->
 		stored_version = version[B]; stored_names_a = names_a[B]; /* B12, B12a */
 		printf("B stores its record\n") }
 	:: d_step { holder != B -> acquire_lock(B) }
 	:: d_step { holder != A -> acquire_lock(A);
-#ifndef MUTANT_UNREAD
 		if
 		:: stored_version > version[A] -> set_record(A, stored_version, stored_names_a)
 		:: else
-		fi
-#endif
-		}
+		fi }
 #endif
 
 	:: d_step { GRANTED && (lease || MAY_BEGIN) -> began_in = (lease -> began_in : promised[A]);
-		lease = promised[A]; same_b = true; state = (state == PARKED -> ON : state);
+		lease = promised[A]; state = (state == PARKED -> ON : state);
 		printf("A has a lease, state %d\n", state); assert(SAFE) }
 	:: d_step { lease -> lease = 0; began_in = 0; accepted[A] = 0; forget_reports(A);
 		state = (state == ON -> PARKED : state); printf("the lease ends\n") }
@@ -235,12 +245,12 @@ active proctype cluster()
 		printf("A starts\n") }
 
 	/* In the worst case, only the first record has reached B's own disk (P3). */
-	:: d_step { restarts < RESTARTS -> restarts++; accepted[B] = 0; same_b = false;
+	:: d_step { restarts < RESTARTS -> restarts++; accepted[B] = 0;
 		set_record(B, FIRST, true);
 #ifndef MUTANT_RESTART_VOUCHES
-		b_vouches = false;
+		b_vouches = false; unknown = promised[B] + 1;
 #else
-		b_vouches = true;
+		b_vouches = true; unknown = 0; excluded = 0;
 #endif
 		printf("B restarts\n") }
 	od

@@ -168,7 +168,18 @@ story the same instance continues after an outage of the network and of the disk
 story a half waits only 2 s for the other half
 	for lost,survivor in n0,n1 n1,n0
 		a parkable group with failover_delay_us=0; cut n0 n1; cut all from the disk; wait 5s; power off $lost
-		reconnect all to the disk; within 2300ms g0 on $survivor; no event GROUP_UNPARKED
+		reconnect all to the disk; within 2300ms g0 on $survivor
+
+story the disk vouches for an owner whose peer has not had the lock
+	a parkable group with failover_delay_us=0; power off n1; wait 5s
+	freeze n0; wait 2s; thaw n0; wait 300ms; the same instance runs; event GROUP_UNPARKED once
+	a parkable group with failover_delay_us=0; cut n0 n1; cut all from the disk; wait 5s
+	reconnect n0 to the disk; wait 2300ms; the same instance runs
+
+story the disk does not vouch if the peer has had the lock, whatever records it has stored
+	a parkable group with failover_delay_us=1s; cut n0 n1; cut n0 from the disk; wait 500ms
+	n1 has the disk lock; power off n1; reconnect n0 to the disk
+	within 3s g0 on n0; no event GROUP_UNPARKED
 
 story an instance does not resume after the other half has run its group
 	a parkable group with failover_delay_us=0; cut n0 n1; cut n0 from the disk; within 500ms g0 on n1

@@ -14,7 +14,7 @@ define move g0 to n1: n0 submits GROUP_MOVE of g0 to n1; within 500ms g0 on n1
 story a half of witnesses does not take the disk's vote while other nodes could serve
 	disk cluster of 4 with 2 witnesses; start all
 	cut n0 n1 from the disk; split {n0,n1}; wait 1s; g0 nowhere
-	reconnect n0 n1 to the disk; within 1s g0 on n0; during 500ms g0 on n0
+	reconnect n0 n1 to the disk; within 2200ms g0 on n0; during 500ms g0 on n0
 
 story an isolated node that is not a half does not keep a half from serving
 	4 nodes with a disk; cut n1 from the disk; power off n3; wait 500ms
@@ -106,7 +106,7 @@ story a graceful leave confirms nothing about the node's next incarnation
 	cut n0 n1; boot n1; wait 500ms
 	cut n0 from the disk; within 1s g0 on n1
 	# Then n1 hangs while its resources keep running.
-	freeze n1; reconnect n0 to the disk; within 1s g0 on n0; n1 is down
+	freeze n1; reconnect n0 to the disk; within 3s g0 on n0; n1 is down
 
 # The fence devices fail. n1 loses both the heartbeats and the disk, and stops its group.
 define n1 is asked to exit after stopping its groups

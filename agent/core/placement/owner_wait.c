@@ -49,6 +49,21 @@ void owner_wait_update_report(struct core *c)
 }
 
 /*
+ * Whether the quorum disk shows that the other half has had no view since the group's record was
+ * written. A half stores the epochs of its views before it uses them (B12, L39).
+ */
+static bool does_disk_vouch(const struct core *c, uint16_t group)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, votes_all_nodes(c) & ~local_hb(c)->installed.members)
+		if (c->qdisk.seen[n].slot.epoch >= c->desired.groups[group].version.epoch)
+			return false;
+	return c->cfg.disk_timeout_us &&
+	       votes_is_half_with_disk_lock(c, local_hb(c)->installed.members);
+}
+
+/*
  * Only a view without the owner can assign the group behind the owner's back. Each such view has a
  * voucher if the vouchers and the owner are a majority (L31).
  */
@@ -62,7 +77,11 @@ bool owner_wait_is_vouched(const struct core *c, uint16_t group)
 		if (connectivity_get_report(c, n).vouches &&
 		    (c->peers[n].header.knows_continuity || c->cfg.groups[group].parking_hashed))
 			vouching |= node_bit(n);
-	return owner != NODE_NONE && votes_is_majority(c, vouching | node_bit(owner));
+	if (owner == NODE_NONE)
+		return false;
+	vouching |= node_bit(owner);
+	return votes_is_majority(c, vouching) ||
+	       (vouching == local_hb(c)->installed.members && does_disk_vouch(c, group));
 }
 
 bool owner_wait_delays_recommit(const struct core *c)
