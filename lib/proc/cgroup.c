@@ -139,20 +139,30 @@ static void get_fd_path(int dir_fd, char ret[static PATH_MAX])
 
 static void adopt_previous_cgroups(int home, const char *run_directory);
 
+int cgroup_format_base_name(const char *run_directory, char ret[static CGROUP_NAME_SIZE])
+{
+	struct stat st;
+
+	if (stat(run_directory, &st) < 0)
+		return -errno;
+	(void)snprintf(ret, CGROUP_NAME_SIZE, "resources-%lx-%lx", (unsigned long)st.st_dev,
+		       (unsigned long)st.st_ino);
+	return 0;
+}
+
 int cgroup_open_base_dir(const char *run_directory)
 {
 	_cleanup_close_ int cgroup_path = open_process_cgroup("self"), home = -1;
 	char name[CGROUP_NAME_SIZE];
-	struct stat st;
+	int r;
 
 	if (cgroup_path < 0)
 		return cgroup_path;
 	if (!is_clone3_allowed())
 		return -errno;
-	if (stat(run_directory, &st) < 0)
-		return -errno;
-	(void)snprintf(name, sizeof name, "resources-%lx-%lx", (unsigned long)st.st_dev,
-		       (unsigned long)st.st_ino);
+	r = cgroup_format_base_name(run_directory, name);
+	if (r < 0)
+		return r;
 	home = create_and_open_dir(cgroup_path, name);
 	/* cgroup.kill is required, but does not exist before Linux 5.14. */
 	if (home >= 0 && faccessat(home, "cgroup.kill", W_OK, 0) < 0)
@@ -455,9 +465,14 @@ static int find_unit_in_slice(int slice, const char *unit) /* NOLINT(misc-no-rec
 	return fd < 0 ? -ENOENT : fd;
 }
 
+int cgroup_open_root(void)
+{
+	return open_cgroup_by_path("/");
+}
+
 int cgroup_open_unit(const char *unit)
 {
-	int root = open_cgroup_by_path("/");
+	int root = cgroup_open_root();
 
 	return root < 0 ? root : find_unit_in_slice(root, unit);
 }

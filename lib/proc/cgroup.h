@@ -24,6 +24,9 @@
  * that daemon ran in another cgroup. Returns the descriptor, or -errno if cgroups cannot be used.
  */
 _must_check_ int cgroup_open_base_dir(const char *run_directory);
+/* Stores the name of the base directory, without its parents. Returns 0 or -errno. */
+_must_check_ int cgroup_format_base_name(const char *run_directory,
+					 char ret[static CGROUP_NAME_SIZE]);
 /* Closes the base directory, and removes it if it is empty. */
 void cgroup_close_base_dir(int home);
 
@@ -63,6 +66,8 @@ _must_check_ int cgroup_open_by_path(const char *path);
  * directory descriptor, or -errno.
  */
 _must_check_ int cgroup_open_by_name(const char *run_directory, const char *name);
+/* Opens the root of the hierarchy. Returns a directory descriptor, or -errno. */
+_must_check_ int cgroup_open_root(void);
 /*
  * Opens the cgroup of a systemd unit in any slice, without asking systemd. Returns a directory
  * descriptor, or -errno.

@@ -3,8 +3,10 @@
 #include "lib/proc/helper.h"
 
 #include "lib/proc/cgroup.h"
+#include "lib/proc/cgroup_history.h"
 #include "lib/proc/program.h"
 #include "lib/proc/reaper.h"
+#include "lib/util/log.h"
 #include "lib/util/file.h"
 #include "lib/util/pidfd.h"
 
@@ -545,15 +547,19 @@ static int limit_all_captured_stderr_sizes(const struct helper *h, bool last)
 	return wait_ms;
 }
 
-static _Noreturn void run_helper_loop(struct helper *h)
+static _Noreturn void run_helper_loop(struct helper *h, int history)
 {
 	struct pollfd fds[] = {{.fd = h->socket, .events = POLLIN},
 			       {.fd = h->signals, .events = POLLIN},
-			       {.fd = h->cgroup_epoll, .events = POLLIN}};
+			       {.fd = h->cgroup_epoll, .events = POLLIN},
+			       {.fd = history, .events = POLLIN}};
 
 	for (;;) {
-		if (poll(fds, 3, limit_all_captured_stderr_sizes(h, false)) < 0 && errno != EINTR)
+		if (poll(fds, 4, limit_all_captured_stderr_sizes(h, false)) < 0 && errno != EINTR)
 			_exit(1);
+		/* This comes first, so that a job finds the changes that preceded its start. */
+		if (fds[3].revents)
+			cgroup_history_update();
 		if (fds[1].revents || fds[2].revents)
 			reap_finished_jobs(h);
 		if (fds[0].revents && !receive_command(h)) {
@@ -565,7 +571,7 @@ static _Noreturn void run_helper_loop(struct helper *h)
 	}
 }
 
-static _Noreturn void init_and_run_helper(int socket, int cgroups,
+static _Noreturn void init_and_run_helper(int socket, int cgroups, int history,
 					  int (*job_main)(int argc, char **argv))
 {
 	static struct helper helper;
@@ -581,24 +587,37 @@ static _Noreturn void init_and_run_helper(int socket, int cgroups,
 	helper.cgroup_epoll = epoll_create1(EPOLL_CLOEXEC);
 	if (helper.signals < 0 || helper.cgroup_epoll < 0)
 		_exit(1);
-	run_helper_loop(&helper);
+	run_helper_loop(&helper, history);
 }
 
 void proc_run_fork_server(int (*job_main)(int argc, char **argv))
 {
-	init_and_run_helper(STDIN_FILENO, -EOPNOTSUPP, job_main);
+	init_and_run_helper(STDIN_FILENO, -EOPNOTSUPP, -1, job_main);
 }
 
-static _Noreturn void exec_helper_main(int socket, void *cgroups)
+struct helper_arguments {
+	int cgroups;
+	const char *run_directory;
+};
+
+static _Noreturn void exec_helper_main(int socket, void *userdata)
 {
-	init_and_run_helper(socket, *(const int *)cgroups, NULL);
+	const struct helper_arguments *arguments = userdata;
+	int history = arguments->cgroups < 0 ? -1 : cgroup_history_follow(arguments->run_directory);
+
+	if (arguments->cgroups >= 0 && history < 0)
+		log_warning("cannot watch the cgroups of this node: %s. The stop of a resource may "
+			    "discard the unsent data of other programs that have exited",
+			    strerror(-history));
+	init_and_run_helper(socket, arguments->cgroups, history, NULL);
 }
 
-pid_t proc_helper_start(int cgroups, int *ret_fd)
+pid_t proc_helper_start(int cgroups, const char *run_directory, int *ret_fd)
 {
+	struct helper_arguments arguments = {cgroups, run_directory};
 	const struct proc_child child = {.name = "holdfast-exec",
 					 .run = exec_helper_main,
-					 .userdata = &cgroups,
+					 .userdata = &arguments,
 					 .keep_fds = {cgroups < 0 ? 0 : cgroups},
 					 .ignore_signals = true};
 

@@ -65,9 +65,9 @@ struct proc_report {
 /*
  * Starts the helper process. Returns its PID and stores the command socket in *ret_fd, or returns
  * -errno. `cgroups` is the descriptor from cgroup_open_base_dir(), or is negative if cgroups are
- * unavailable.
+ * unavailable. With cgroups, the helper also keeps their history in `run_directory`.
  */
-_must_check_ pid_t proc_helper_start(int cgroups, int *ret_fd);
+_must_check_ pid_t proc_helper_start(int cgroups, const char *run_directory, int *ret_fd);
 
 /*
  * Opens the executable of a fork server, so that the same file is used even after it has been

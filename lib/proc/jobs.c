@@ -73,6 +73,7 @@ struct proc_jobs {
 	 */
 	pid_t helper;
 	int cgroups; /* Descriptor of the parent cgroup of all jobs, or -errno. */
+	char run_directory[PATH_MAX];
 	int socket;
 	sd_event_source *source, *timer;
 	struct job *list;
@@ -353,7 +354,7 @@ static int start_helper(struct proc_jobs *jobs)
 	stop_helper(jobs);
 	r = jobs->fork_server.argv[0]
 		    ? proc_fork_server_start(&jobs->fork_server, jobs->file, &jobs->socket)
-		    : proc_helper_start(jobs->cgroups, &jobs->socket);
+		    : proc_helper_start(jobs->cgroups, jobs->run_directory, &jobs->socket);
 	if (r < 0)
 		return r;
 	jobs->helper = r;
@@ -379,6 +380,7 @@ static int create_job_set(sd_event *event, int64_t priority, const char *run_dir
 		jobs->fork_server = *fork_server;
 	jobs->file = fork_server ? proc_fork_server_open(fork_server) : -ENOENT;
 	jobs->cgroups = run_directory ? cgroup_open_base_dir(run_directory) : -EOPNOTSUPP;
+	(void)snprintf(jobs->run_directory, sizeof jobs->run_directory, "%s", run_directory ?: "");
 	r = start_helper(jobs);
 	if (r >= 0)
 		r = sd_event_add_time(event, &jobs->timer, CLOCK_BOOTTIME, UINT64_MAX,
