@@ -434,6 +434,18 @@ int netlink_neighbour_delete(struct netlink *n, int link, const struct net_ip *i
 	return netlink_request(n, msg, NULL, NULL);
 }
 
+int netlink_neighbour_set_state(struct netlink *n, int link, const struct net_ip *ip,
+				uint16_t state)
+{
+	struct ndmsg body = {.ndm_family = ip->family, .ndm_ifindex = link, .ndm_state = state};
+	_cleanup_msg_ struct nl_msg *msg =
+		alloc_message(RTM_NEWNEIGH, NLM_F_ACK | NLM_F_REPLACE, &body, sizeof body);
+
+	if (!msg || put_attribute(msg, NDA_DST, ip->bytes, net_ip_size(ip->family)) < 0)
+		return -ENOMEM;
+	return netlink_request(n, msg, NULL, NULL);
+}
+
 static int on_next_hop_reply(const struct nlmsghdr *message, void *arg)
 {
 	return message->nlmsg_type == RTM_NEWROUTE ? netlink_parse_next_hop(message, arg) : 0;

@@ -72,6 +72,9 @@ _must_check_ int netlink_dump_links(struct netlink *n, netlink_fn fn, void *arg)
  */
 _must_check_ int netlink_neighbour_delete(struct netlink *n, int link, const struct net_ip *ip);
 _must_check_ int netlink_dump_neighbours(struct netlink *n, netlink_fn fn, void *arg);
+/* Gives an entry a state without a MAC address, such as NUD_NONE. Returns -ENOENT without one. */
+_must_check_ int netlink_neighbour_set_state(struct netlink *n, int link, const struct net_ip *ip,
+					     uint16_t state);
 /*
  * Asks the kernel for the current state of an interface. Returns -ENODEV if there is no such
  * interface.

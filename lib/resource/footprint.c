@@ -795,11 +795,37 @@ static void report_escaped_session(const struct footprint_item *session)
 		       strrchr(session->name, '/') + 1);
 }
 
+static struct attribution make_attribution(const struct query *query)
+{
+	struct attribution a = {.run_directory = query->run_directory,
+				.resource = query->resource,
+				.unit = get_option(query, "sessions="),
+				.contained = *get_option(query, "contained=") != '\0'};
+
+	if (parse_u64(get_option(query, "since="), 0, UINT64_MAX, &a.stop_began.us) < 0)
+		a.stop_began = HA_TIME_ZERO;
+	return a;
+}
+
+static int record_start_time(const struct query *query, bool before)
+{
+	const struct attribution a = make_attribution(query);
+	uint64_t window_us;
+
+	if (!before)
+		return attribution_end_start(&a);
+	if (parse_u64(get_option(query, "window="), 0, UINT64_MAX, &window_us) < 0)
+		window_us = 0;
+	return attribution_begin_start(&a, window_us);
+}
+
 static int update_footprint_record(const struct query *query, bool before)
 {
 	_cleanup_(items_free) struct items record = {0}, kernel = {0}, footprint = {0};
-	int r = load_footprint_file(query, query->resource, &record);
+	int r = record_start_time(query, before);
 
+	if (r >= 0)
+		r = load_footprint_file(query, query->resource, &record);
 	if (r >= 0)
 		r = read_kernel_items(&kernel);
 	if (r >= 0)
@@ -839,20 +865,31 @@ static int find_remaining_item(const struct query *query, const struct items *fo
 }
 
 /* A missing kernel feature does not fail the stop, because no retry could succeed (G99). */
-static int finish_stop(const struct query *query)
+static int discard_unsent_data(const struct query *query, uint64_t wait_us)
 {
-	uint64_t wait_us;
-	int r = 0;
+	_cleanup_(attribution_free) struct attribution owner = make_attribution(query);
+	int r = attribution_load(&owner);
 
-	if (parse_u64(get_option(query, "drain="), 0, UINT64_MAX, &wait_us) >= 0)
-		r = unsent_drain(wait_us, *get_option(query, "urgent=") != '\0');
+	if (r < 0)
+		return r;
+	r = unsent_drain(&owner, wait_us, *get_option(query, "urgent=") != '\0');
 	if (r > 0)
 		report("discarded unsent data of %d socket%s", r, r == 1 ? "" : "s");
 	else if (r == -EOPNOTSUPP)
 		report("%s", "this system cannot discard unsent data, which may still arrive");
 	else if (r < 0)
 		return r;
-	return delete_footprint_file(query);
+	return attribution_forget(&owner);
+}
+
+static int finish_stop(const struct query *query)
+{
+	uint64_t wait_us;
+	int r = 0;
+
+	if (parse_u64(get_option(query, "drain="), 0, UINT64_MAX, &wait_us) >= 0)
+		r = discard_unsent_data(query, wait_us);
+	return r < 0 ? r : delete_footprint_file(query);
 }
 
 static int verify_resource_stopped(const struct query *query)

@@ -29,6 +29,8 @@
  *   others=LINES             mount points and addresses that other resources declare
  *   window=MICROSECONDS      how long after `before` a new item can be due to the start
  *   drain=MICROSECONDS       `verify` and `forget` discard unsent data after this wait (G99)
+ *   since=MICROSECONDS       with `drain`: the time at which the stop began (G99b)
+ *   contained=true           with `drain`: the last check has found the resource isolated
  */
 
 #include "include/proc.h"

@@ -30,16 +30,18 @@ struct driver_run {
 	uint32_t unit_job;    /* ID of the job that follows a unit's stop or upgrade; 0: none */
 	bool lost_in_upgrade; /* the unit was found stopped while `unit_job` ran */
 	bool stop;
-	bool role_change;  /* the operation is a promotion or a demotion */
-	bool demote;	   /* with `role_change`: the operation is a demotion */
-	bool urgent;	   /* the operation is urgent because this node has lost its lease */
-	bool background;   /* a probe whose result the core is not waiting for */
-	bool probe_again;  /* discard the result of this probe, and repeat it */
-	bool probe_failed; /* the last probe gave no answer, and `probe_timer` will repeat it */
-	bool polled;	   /* the watched processes have exited, so `probe_timer` probes (G37c) */
-	uint16_t number;   /* resource number, which is stable across reloads */
-	int exit_status;   /* of the failed program whose last output `job` is looking up */
-	ha_time began;	   /* of a start, stop, promotion or demotion */
+	bool role_change;   /* the operation is a promotion or a demotion */
+	bool demote;	    /* with `role_change`: the operation is a demotion */
+	bool urgent;	    /* the operation is urgent because this node has lost its lease */
+	bool background;    /* a probe whose result the core is not waiting for */
+	bool probe_again;   /* discard the result of this probe, and repeat it */
+	bool probe_failed;  /* the last probe gave no answer, and `probe_timer` will repeat it */
+	bool polled;	    /* the watched processes have exited, so `probe_timer` probes (G37c) */
+	uint16_t number;    /* resource number, which is stable across reloads */
+	int exit_status;    /* of the failed program whose last output `job` is looking up */
+	ha_time began;	    /* of a start, stop, promotion or demotion */
+	ha_time stop_began; /* `began` of the first attempt to stop this instance, or 0 */
+	bool contained;	    /* the last check has found this instance isolated (K18) */
 
 	bool confirming; /* the stop program has succeeded, and `status` must confirm it (G37c) */
 	bool left_processes; /* with `confirming`: the stop program left processes in the cgroup */

@@ -612,6 +612,10 @@ static void on_verify_job_done(uint32_t job, const struct proc_result *end, void
 void resources_begin_operation(struct resources *r, struct resource_command *cmd, uint16_t index)
 {
 	const struct resource_type *type = cmd->config->type;
+	const struct driver_run *last = &r->runs[index];
+	bool stop = cmd->stop && !cmd->role_change;
+	bool retry = last->stop_began.us && run_marker_exists(r->marker_dir_fd, cmd->config->name);
+	ha_time stop_began = retry ? last->stop_began : clock_boottime();
 	int k = 0;
 
 	if (*get_monitor_trust(r, index) == MONITOR_UNDER_TEST ||
@@ -626,11 +630,13 @@ void resources_begin_operation(struct resources *r, struct resource_command *cmd
 	r->runs[index] =
 		(struct driver_run){.operation = cmd->operation,
 				    .watch_job = cmd->role_change ? r->runs[index].watch_job : 0,
-				    .stop = cmd->stop && !cmd->role_change,
+				    .stop = stop,
 				    .role_change = cmd->role_change,
 				    .demote = cmd->stop && cmd->role_change,
 				    .urgent = cmd->context.urgent,
 				    .began = clock_boottime(),
+				    .stop_began = stop ? stop_began : HA_TIME_ZERO,
+				    .contained = cmd->stop && last->contained,
 				    .number = cmd->number};
 	/*
 	 * Collect the values for the program's environment. Floating IPs run no program, and
@@ -897,6 +903,8 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 	r->runs[index] = (struct driver_run){
 		.operation = operation,
 		.watch_job = r->runs[index].watch_job,
+		.stop_began = r->runs[index].stop_began,
+		.contained = r->runs[index].contained,
 		.unit_job = resources_is_upgrading(r, index) ? r->runs[index].unit_job : 0,
 		.background = background,
 		.polled = r->runs[index].polled,

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <ifaddrs.h>
+#include <linux/neighbour.h>
 #include <netinet/tcp.h>
 #include <string.h>
 
@@ -88,8 +89,11 @@ static int compare_cookies(const void *left, const void *right)
 	return memcmp(a->id.idiag_cookie, b->id.idiag_cookie, sizeof a->id.idiag_cookie);
 }
 
-/* Returns 1 if the cgroup with this ID is empty or has been removed, 0 if not, or -errno. */
-static int has_cgroup_ended(uint64_t id)
+/*
+ * Returns 1 if the cgroup with this ID is empty or removed and may have been the resource's, 0 if
+ * not, or -errno.
+ */
+static int is_ended_cgroup_of(const struct attribution *owner, uint64_t id)
 {
 	_cleanup_close_ int hierarchy = proc_open_cgroup(getpid()), cgroup = -1, events = -1;
 	_cleanup_free_ struct file_handle *handle = malloc(sizeof *handle + sizeof id);
@@ -106,12 +110,14 @@ static int has_cgroup_ended(uint64_t id)
 	cgroup = open_by_handle_at(hierarchy, handle, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	events = cgroup < 0 ? -errno : cgroup_open_events(cgroup, ".");
 	if (events == -ESTALE || events == -ENOENT || events == -ENODEV)
-		return 1;
-	return events < 0 ? events : !cgroup_is_populated(events);
+		return attribution_includes(owner, id, false);
+	if (events < 0)
+		return events;
+	return !cgroup_is_populated(events) && attribution_includes(owner, id, true);
 }
 
 /* The cgroup of a socket unit has no process, so a listener also shows that a service lives. */
-static int find_abandoned(struct sockets *ret)
+static int find_abandoned(const struct attribution *owner, struct sockets *ret)
 {
 	int ended = list_sockets(CLOSED_STATES | 1U << TCP_LISTEN, compare_cgroups, ret);
 	size_t n = 0;
@@ -120,7 +126,7 @@ static int find_abandoned(struct sockets *ret)
 		const struct tcp_socket s = ret->list[i];
 
 		if (i == 0 || s.cgroup != ret->list[i - 1].cgroup)
-			ended = s.state == TCP_LISTEN ? 0 : has_cgroup_ended(s.cgroup);
+			ended = s.state == TCP_LISTEN ? 0 : is_ended_cgroup_of(owner, s.cgroup);
 		if (ended > 0)
 			ret->list[n++] = s;
 	}
@@ -167,11 +173,11 @@ static bool is_worth_waiting(const struct sockets *pending)
 	return found;
 }
 
-static int drain_connections(uint64_t wait_us)
+static int drain_connections(const struct attribution *owner, uint64_t wait_us)
 {
 	_cleanup_(sockets_free) struct sockets pending = {0};
 	ha_time until = ha_time_add(clock_boottime(), wait_us);
-	int r = find_abandoned(&pending), hopeless = 0, aborted = 0;
+	int r = find_abandoned(owner, &pending), hopeless = 0, aborted = 0;
 
 	while (r >= 0 && pending.n && ha_time_before(clock_boottime(), until)) {
 		/* The kernel lists sockets without locking them, so one sample is not enough. */
@@ -245,7 +251,35 @@ static int forget_resolved(struct netlink *netlink, struct neighbours *pending)
 	return r;
 }
 
-/* Deleting an entry fails the pending connect() of any program, so this waits at least once. */
+static bool is_gone(int error)
+{
+	return error == -ENOENT || error == -ENODEV;
+}
+
+static int delete_in_state(struct netlink *netlink, const struct neighbour *neighbour,
+			   uint16_t state)
+{
+	int r = netlink_neighbour_set_state(netlink, neighbour->link, &neighbour->ip, state);
+
+	return r < 0 ? r : netlink_neighbour_delete(netlink, neighbour->link, &neighbour->ip);
+}
+
+/*
+ * Deleting an incomplete entry reports an error for each packet in its queue, which fails the
+ * pending connect() of any program. In the state NUD_NONE, the packets are freed silently with the
+ * entry, and TCP repeats them. An entry that the kernel is using at that moment survives with its
+ * queue, so it is deleted again with the errors.
+ */
+static int drop_queue(struct netlink *netlink, const struct neighbour *neighbour)
+{
+	int r = delete_in_state(netlink, neighbour, NUD_NONE);
+
+	if (!is_gone(r))
+		r = delete_in_state(netlink, neighbour, NUD_INCOMPLETE);
+	return is_gone(r) ? 0 : r;
+}
+
+/* The queue also has the packets of other programs, so this waits at least once. */
 static int drop_unresolved(uint64_t wait_us)
 {
 	_cleanup_(neighbours_free) struct neighbours pending = {0};
@@ -261,10 +295,8 @@ static int drop_unresolved(uint64_t wait_us)
 		if (!ha_time_before(clock_boottime(), until))
 			break;
 	}
-	for (size_t i = 0; r >= 0 && i < pending.n; i++) {
-		r = netlink_neighbour_delete(&netlink, pending.list[i].link, &pending.list[i].ip);
-		r = r == -ENOENT || r == -ENODEV ? 0 : r;
-	}
+	for (size_t i = 0; r >= 0 && i < pending.n; i++)
+		r = drop_queue(&netlink, &pending.list[i]);
 	return r;
 }
 
@@ -280,10 +312,10 @@ static bool is_unsupported(int error)
 	       error == -EPERM || error == -EACCES || error == -EXDEV;
 }
 
-int unsent_drain(uint64_t wait_us, bool urgent)
+int unsent_drain(const struct attribution *owner, uint64_t wait_us, bool urgent)
 {
 	/* In the opposite order, a retransmission could enter the neighbour's queue again. */
-	int aborted = drain_connections(wait_us);
+	int aborted = drain_connections(owner, wait_us);
 	uint64_t resolve_us = wait_us / 2 < RESOLVE_US ? wait_us / 2 : RESOLVE_US;
 	int r = drop_unresolved(urgent ? 0 : resolve_us);
 

@@ -115,8 +115,12 @@ static void add_drain_option(const struct resource_config *config, const struct 
 		used_us < config->stop_timeout_us ? config->stop_timeout_us - used_us : 0;
 	uint64_t wait_us = run->urgent ? URGENT_DRAIN_US : DRAIN_US;
 
-	if (run->stop && !resource_is_plain_clone(config))
-		env_add(b, "drain=%" PRIu64, wait_us < left_us / 2 ? wait_us : left_us / 2);
+	if (!run->stop || resource_is_plain_clone(config))
+		return;
+	env_add(b, "drain=%" PRIu64, wait_us < left_us / 2 ? wait_us : left_us / 2);
+	env_add(b, "since=%" PRIu64, run->stop_began.us);
+	if (run->contained && config->isolated)
+		env_add(b, "contained=true");
 }
 
 static bool checks_isolation(const struct resource_config *config, enum verify_stage stage)
@@ -258,6 +262,7 @@ static void post_leak(struct resources *r, uint16_t index, const struct proc_res
 	char text[EVENT_TEXT_SIZE];
 	struct core_event event = {.type = CORE_EVENT_LEAK, .leak = {index, LEAK_NONE, end->text}};
 
+	r->runs[index].contained = result == ISOLATION_OK;
 	if (result != ISOLATION_OK)
 		event.leak.kind = result == ISOLATION_BYPASSED ? LEAK_PROVEN : LEAK_TEMPORARY;
 	if (result == ISOLATION_UNKNOWN) {
