@@ -259,6 +259,15 @@ _must_check_ int hb_bpf_link_unit_filter(const char *path, int cgroup_fd, const 
  */
 _must_check_ int hb_bpf_is_cgroup_filtered(const char *path, int cgroup_fd);
 /*
+ * Lets the closed connections of a cgroup continue that the filter at `path` began to block after
+ * `running_since` (rule K25). That holds only during the lease with this generation. The filter of
+ * version 0.10.0 is skipped. Returns 0 or -errno.
+ */
+_must_check_ int hb_bpf_resume_cgroup(const char *path, int cgroup_fd, uint64_t cgroup_id,
+				      uint64_t generation, ha_time running_since);
+/* Returns the generation of the lease that was set last (rule K1). */
+uint64_t hb_bpf_get_lease_generation(const struct hb_bpf *kernel);
+/*
  * Lets all traffic of filtered systemd units pass until the next daemon starts, so that the
  * administrator can run the units. Call this function when the daemon exits after stopping
  * everything.

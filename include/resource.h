@@ -306,9 +306,12 @@ struct resource_context {
 	 */
 	int (*get_lease_filter)(char ret_path[static PATH_MAX], char errmsg[static EVENT_TEXT_SIZE],
 				void *userdata);
+	/* Returns the generation of the kernel's lease (K1). Call get_lease_filter() first. */
+	uint64_t (*get_lease_generation)(void *userdata);
 	/* The functions of lib/resource/confine.h, which run in the process of a job. */
 	const char *(*confine)(const char *filter);
 	int (*check_isolation)(int argc, char **argv);
+	int (*resume_connections)(int argc, char **argv);
 	/*
 	 * Called after a local network change. `addresses` is true if IP addresses have changed,
 	 * and false if only interfaces have.
@@ -418,5 +421,7 @@ bool resources_is_upgrading(const struct resources *resources, uint16_t index);
  * without a network (G97).
  */
 void resources_on_lease_lost(struct resources *resources);
+/* Lets the connections continue that the group has closed while it was parked (K25). */
+void resources_on_group_resumed(struct resources *resources, uint16_t group);
 
 #endif

@@ -74,25 +74,51 @@ int hf_egress(struct __sk_buff *skb)
 }
 
 #ifndef HF_BPF_SHIM
-/* Has an entry for each socket whose latest packet hf_unit has blocked. */
+/* For each socket whose latest packet hf_unit has blocked: since when, in microseconds. */
 struct {
 	__uint(type, BPF_MAP_TYPE_SK_STORAGE);
 	__uint(map_flags, BPF_F_NO_PREALLOC);
 	__type(key, int);
-	__type(value, __u32);
+	__type(value, __u64);
 } hf_blocked SEC(".maps");
+
+/* Has one entry for each cgroup to which hf_unit is attached. The key is the cgroup's ID. */
+struct {
+	__uint(type, BPF_MAP_TYPE_CGROUP_STORAGE);
+	__type(key, __u64);
+	__type(value, struct kernel_resumption);
+} hf_resumed SEC(".maps");
+
+/* Returns whether a socket was blocked during the life of an instance that has resumed (K25). */
+PACKET_INLINE int has_instance_resumed(const struct kernel_state *s, __u64 blocked_at)
+{
+	const struct kernel_resumption *resumed = bpf_get_local_storage(&hf_resumed, 0);
+
+	return resumed->running_since && blocked_at >= resumed->running_since &&
+	       resumed->generation == lease_unpack_generation(LEASE_READ(s->lease));
+}
 
 /*
  * Returns whether a packet of this socket may pass. TCP retransmits what a service wrote without a
  * lease, even after the service has exited, and would deliver it as soon as the node has a new
- * lease. A connection that was closed while it was blocked therefore stays blocked.
+ * lease. A connection that was closed while it was blocked therefore stays blocked, unless its
+ * service has resumed.
  */
-PACKET_INLINE int may_socket_pass(struct bpf_sock *sk, int has_lease)
+PACKET_INLINE int may_socket_pass(const struct kernel_state *s, struct bpf_sock *sk, int has_lease)
 {
-	if (!bpf_sk_storage_get(&hf_blocked, sk, NULL, has_lease ? 0 : BPF_SK_STORAGE_GET_F_CREATE))
+	__u64 *blocked_at = bpf_sk_storage_get(&hf_blocked, sk, NULL,
+					       has_lease ? 0 : BPF_SK_STORAGE_GET_F_CREATE);
+
+	if (!blocked_at)
 		return has_lease;
-	if (!has_lease || sk->state == BPF_TCP_FIN_WAIT1 || sk->state == BPF_TCP_CLOSING ||
-	    sk->state == BPF_TCP_LAST_ACK)
+	if (!has_lease) {
+		if (!*blocked_at)
+			*blocked_at = filter_now_us();
+		return 0;
+	}
+	if ((sk->state == BPF_TCP_FIN_WAIT1 || sk->state == BPF_TCP_CLOSING ||
+	     sk->state == BPF_TCP_LAST_ACK) &&
+	    !has_instance_resumed(s, *blocked_at))
 		return 0;
 	(void)bpf_sk_storage_delete(&hf_blocked, sk);
 	return 1;
@@ -110,8 +136,8 @@ int hf_unit(struct __sk_buff *skb)
 	struct bpf_sock *sk = skb->sk;
 
 	sk = sk ? bpf_sk_fullsock(sk) : NULL;
-	if (sk)
-		passes = may_socket_pass(sk, passes);
+	if (s && sk)
+		passes = may_socket_pass(s, sk, passes);
 	/*
 	 * The BPF verifier needs the mask below to prove that the result is 0 or 1. This barrier
 	 * keeps clang 19 from optimising the mask away.

@@ -190,6 +190,15 @@ static inline __attribute__((always_inline, unused)) void kernel_virtual_mac_key
 	__builtin_memcpy(ret + 4, entry, sizeof *entry);
 }
 
+/*
+ * Says that the isolated resource in a cgroup has resumed (rule K25). These are the values in the
+ * map hf_resumed. A later daemon writes them too, so a new layout needs a map with a new name.
+ */
+struct kernel_resumption {
+	__u64 generation;    /* of the lease with which it has resumed */
+	__u64 running_since; /* in microseconds; 0 if it has never resumed */
+};
+
 struct kernel_key {
 	__u64 k0, k1;
 	__u32 id;

@@ -16,7 +16,7 @@
 
 /* The maps of one attached program. */
 struct maps {
-	int state_fd, addresses_fd, virtual_macs_fd;
+	int state_fd, addresses_fd, virtual_macs_fd, resumed_fd;
 	__u32 state_id;
 	bool usable; /* The state map has the type and size that this daemon expects. */
 };
@@ -37,6 +37,7 @@ static void close_maps(struct maps *maps)
 	cleanup_closep(&maps->state_fd);
 	cleanup_closep(&maps->addresses_fd);
 	cleanup_closep(&maps->virtual_macs_fd);
+	cleanup_closep(&maps->resumed_fd);
 }
 
 void loader_close_inherited_maps(struct inherited_maps *inherited)
@@ -68,6 +69,10 @@ static int classify_program_map(__u32 id, struct maps *maps)
 		   info.type == BPF_MAP_TYPE_HASH && info.key_size == 16 &&
 		   info.value_size == sizeof(struct kernel_virtual_mac)) {
 		maps->virtual_macs_fd = TAKE_FD(fd);
+	} else if (strcmp(info.name, KERNEL_RESUMED_NAME) == 0 && maps->resumed_fd < 0 &&
+		   info.type == BPF_MAP_TYPE_CGROUP_STORAGE && info.key_size == sizeof(__u64) &&
+		   info.value_size == sizeof(struct kernel_resumption)) {
+		maps->resumed_fd = TAKE_FD(fd);
 	}
 	return 0;
 }
@@ -79,7 +84,8 @@ static int open_program_maps(__u32 program, struct maps *ret)
 	struct bpf_prog_info info = {.nr_map_ids = PROGRAM_MAPS_MAX, .map_ids = (uintptr_t)ids};
 	__u32 size = sizeof info;
 
-	*ret = (struct maps){.state_fd = -1, .addresses_fd = -1, .virtual_macs_fd = -1};
+	*ret = (struct maps){
+		.state_fd = -1, .addresses_fd = -1, .virtual_macs_fd = -1, .resumed_fd = -1};
 	if (fd < 0 || bpf_obj_get_info_by_fd(fd, &info, &size) < 0)
 		return -errno;
 	for (__u32 i = 0; i < info.nr_map_ids && i < PROGRAM_MAPS_MAX; i++) {
@@ -98,6 +104,18 @@ __u32 loader_get_state_map_id(__u32 program)
 
 	close_maps(&maps);
 	return r < 0 || !maps.usable ? 0 : maps.state_id;
+}
+
+int loader_open_resumed_map(__u32 program, __u32 state)
+{
+	struct maps maps;
+	int r = open_program_maps(program, &maps);
+
+	if (r >= 0)
+		r = maps.state_id == state && maps.resumed_fd >= 0 ? TAKE_FD(maps.resumed_fd)
+								   : -ENOENT;
+	close_maps(&maps);
+	return r;
 }
 
 /*

@@ -109,11 +109,15 @@ static int reuse_map_fd(struct bpf_object *object, const char *name, int fd)
  */
 static void select_programs_to_load(struct bpf_object *object, bool unit)
 {
-	struct bpf_map *map = bpf_object__find_map_by_name(object, UNIT_MAP_NAME);
+	static const char *const unit_maps[] = {UNIT_MAP_NAME, KERNEL_RESUMED_NAME};
 	struct bpf_program *program = NULL;
 
-	if (map)
-		(void)bpf_map__set_autocreate(map, unit);
+	for (size_t i = 0; i < sizeof unit_maps / sizeof *unit_maps; i++) {
+		struct bpf_map *map = bpf_object__find_map_by_name(object, unit_maps[i]);
+
+		if (map)
+			(void)bpf_map__set_autocreate(map, unit);
+	}
 	while ((program = bpf_object__next_program(object, program)))
 		(void)bpf_program__set_autoload(
 			program, (strcmp(bpf_program__name(program), UNIT_NAME) == 0) == unit);
@@ -304,18 +308,60 @@ static int has_unit_filter_at(int cgroup_fd, enum bpf_attach_type direction, __u
 	return 0;
 }
 
-int hb_bpf_is_cgroup_filtered(const char *path, int cgroup_fd)
+static int get_pinned_state_map_id(const char *path, __u32 *ret)
 {
 	_cleanup_close_ int program = bpf_obj_get(path);
 	struct bpf_prog_info info = {};
-	__u32 size = sizeof info, state;
-	int r;
+	__u32 size = sizeof info;
 
 	if (program < 0 || bpf_obj_get_info_by_fd(program, &info, &size) < 0)
 		return -errno;
-	state = loader_get_state_map_id(info.id);
-	r = state ? has_unit_filter_at(cgroup_fd, BPF_CGROUP_INET_INGRESS, state) : -EIO;
+	*ret = loader_get_state_map_id(info.id);
+	return *ret ? 0 : -EIO;
+}
+
+int hb_bpf_is_cgroup_filtered(const char *path, int cgroup_fd)
+{
+	__u32 state = 0;
+	int r = get_pinned_state_map_id(path, &state);
+
+	if (r < 0)
+		return r;
+	r = has_unit_filter_at(cgroup_fd, BPF_CGROUP_INET_INGRESS, state);
 	return r <= 0 ? r : has_unit_filter_at(cgroup_fd, BPF_CGROUP_INET_EGRESS, state);
+}
+
+/*
+ * A cgroup can have the filters of several daemons, each with its own map. Each of them is attached
+ * to outgoing traffic, and has the same entry for both directions.
+ */
+int hb_bpf_resume_cgroup(const char *path, int cgroup_fd, uint64_t cgroup_id, uint64_t generation,
+			 ha_time running_since)
+{
+	const struct kernel_resumption resumption = {generation, running_since.us};
+	__u32 ids[ATTACHED_MAX], n = ATTACHED_MAX, state = 0;
+	int r = get_pinned_state_map_id(path, &state);
+
+	if (r < 0)
+		return r;
+	if (bpf_prog_query(cgroup_fd, BPF_CGROUP_INET_EGRESS, 0, NULL, ids, &n) < 0)
+		return -errno;
+	for (__u32 i = 0; i < n; i++) {
+		_cleanup_close_ int map = loader_open_resumed_map(ids[i], state);
+
+		if (map == -ENOENT)
+			continue;
+		if (map < 0)
+			return map;
+		if (bpf_map_update_elem(map, &cgroup_id, &resumption, BPF_EXIST) < 0)
+			return -errno;
+	}
+	return 0;
+}
+
+uint64_t hb_bpf_get_lease_generation(const struct hb_bpf *kernel)
+{
+	return lease_unpack_generation(LEASE_READ(kernel->state->lease));
 }
 
 void hb_bpf_release_units(struct hb_bpf *kernel)

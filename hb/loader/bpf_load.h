@@ -30,6 +30,7 @@
 #define KERNEL_STATE_NAME	"hf_state"
 #define KERNEL_ADDRESS_NAME	"hf_addresses"
 #define KERNEL_VIRTUAL_MAC_NAME "hf_virtual_macs"
+#define KERNEL_RESUMED_NAME	"hf_resumed"
 #define KERNEL_PROGRAM_NAME	"hf_" /* Prefix of the names of all our programs. */
 
 _Static_assert(HB_KEYS_MAX == KERNEL_KEYS_MAX && LINKS_MAX == KERNEL_LINKS_MAX &&
@@ -282,6 +283,11 @@ _must_check_ int loader_attach_program(struct hb_bpf *kernel, const struct iface
  * program. Returns 0 if the program has no state map.
  */
 __u32 loader_get_state_map_id(__u32 program);
+/*
+ * Opens the map hf_resumed of a program whose state map has the ID `state`. Returns a descriptor,
+ * -ENOENT for any other program, or another -errno.
+ */
+_must_check_ int loader_open_resumed_map(__u32 program, __u32 state);
 
 /* The BPF maps of the programs that previous daemons have left attached. */
 struct inherited_maps {

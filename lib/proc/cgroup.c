@@ -477,6 +477,21 @@ int cgroup_open_unit(const char *unit)
 	return root < 0 ? root : find_unit_in_slice(root, unit);
 }
 
+/* The inode number is only a part of the ID on a 32-bit kernel. */
+uint64_t cgroup_read_id(int cgroup)
+{
+	uint64_t id = 0;
+	_cleanup_free_ struct file_handle *handle = malloc(sizeof *handle + sizeof id);
+	int mount;
+
+	if (!handle)
+		return 0;
+	handle->handle_bytes = sizeof id;
+	if (name_to_handle_at(cgroup, "", handle, &mount, AT_EMPTY_PATH) == 0)
+		memcpy(&id, handle->f_handle, sizeof id);
+	return id;
+}
+
 /* Returns the number that follows `key` in the first line of a cgroup's file, or 0. */
 static uint64_t read_counter(int cgroup, const char *file, const char *key)
 {

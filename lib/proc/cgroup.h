@@ -74,6 +74,9 @@ _must_check_ int cgroup_open_root(void);
  */
 _must_check_ int cgroup_open_unit(const char *unit);
 
+/* Returns the ID of an open cgroup, or 0 on an error. */
+uint64_t cgroup_read_id(int cgroup);
+
 /* Timers alone use a smaller share of one processor than this. Asynchronous disk I/O uses more. */
 #define CGROUP_IDLE_PER_MILLE 5
 /* Returns the processor time that an open cgroup has used, or 0 on an error. */

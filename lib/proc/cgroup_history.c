@@ -157,21 +157,6 @@ static void rewrite_file(void)
 	writer.n_appended = 0;
 }
 
-/* Returns 0 on a failure. The inode number is only a part of the ID on a 32-bit kernel. */
-static uint64_t read_id(int cgroup)
-{
-	uint64_t id = 0;
-	_cleanup_free_ struct file_handle *handle = malloc(sizeof *handle + sizeof id);
-	int mount;
-
-	if (!handle)
-		return 0;
-	handle->handle_bytes = sizeof id;
-	if (name_to_handle_at(cgroup, "", handle, &mount, AT_EMPTY_PATH) == 0)
-		memcpy(&id, handle->f_handle, sizeof id);
-	return id;
-}
-
 /* Notes the removal of the cgroups that had this path before the cgroup `current`. */
 static void retire_predecessors(const char *path, uint64_t current)
 {
@@ -217,7 +202,7 @@ static bool watch_cgroup(int cgroup, uint64_t id, const char *path)
 static void refresh_path(const char *path, bool all) /* NOLINT(misc-no-recursion) */
 {
 	int fd = openat(writer.root, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	uint64_t id = fd < 0 ? 0 : read_id(fd);
+	uint64_t id = fd < 0 ? 0 : cgroup_read_id(fd);
 	const struct dirent *entry;
 	DIR *children = NULL;
 

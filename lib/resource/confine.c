@@ -7,6 +7,7 @@
 #include "include/hb_bpf.h"
 #include "lib/proc/cgroup.h"
 #include "lib/util/clock.h"
+#include "lib/util/parse.h"
 
 #include <errno.h>
 #include <seccomp.h>
@@ -131,6 +132,45 @@ static enum isolation_result check_until_stable(char **argv, char ret[static PRO
 		since = result == previous ? since : clock_boottime();
 	}
 	return result;
+}
+
+enum {
+	RESUME_FILTER,
+	RESUME_UNIT,
+	RESUME_RUN_DIRECTORY,
+	RESUME_RESOURCE,
+	RESUME_GENERATION,
+	RESUME_SINCE,
+	RESUME_COUNT
+};
+
+static int resume_connections(char **argv)
+{
+	_cleanup_close_ int cgroup = -1;
+	uint64_t generation;
+	pid_t main_pid;
+	ha_time since;
+
+	if (parse_u64(argv[RESUME_GENERATION], 0, UINT64_MAX, &generation) < 0 ||
+	    parse_u64(argv[RESUME_SINCE], 0, UINT64_MAX, &since.us) < 0)
+		return -EINVAL;
+	if (*argv[RESUME_UNIT])
+		cgroup = isolation_open_unit_cgroup(argv[RESUME_UNIT], &main_pid);
+	else
+		cgroup = cgroup_open_by_name(argv[RESUME_RUN_DIRECTORY], argv[RESUME_RESOURCE]);
+	if (cgroup < 0)
+		return cgroup;
+	return hb_bpf_resume_cgroup(argv[RESUME_FILTER], cgroup, cgroup_read_id(cgroup), generation,
+				    since);
+}
+
+int confine_resume_main(int argc, char **argv)
+{
+	int r = argc < RESUME_COUNT ? -EINVAL : resume_connections(argv);
+
+	if (r < 0)
+		(void)dprintf(STDERR_FILENO, FOOTPRINT_REASON "%s\n", strerror(-r));
+	return r < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
 int confine_check_main(int argc, char **argv)

@@ -3,7 +3,7 @@
 #define HF_LIB_RESOURCE_CONFINE_H
 
 /*
- * Applies and verifies isolate_on_quorum_loss (docs/design/kernel.md, K18). Both functions run in a
+ * Applies and verifies isolate_on_quorum_loss (docs/design/kernel.md, K18). The functions run in a
  * job's process, not in holdfastd. The resource layer calls them through struct resource_context,
  * so that only the daemon needs libbpf and libseccomp.
  */
@@ -27,5 +27,12 @@ const char *confine_this_process(const char *filter);
  * The exit status is an enum isolation_result. The reason is printed as by footprint_main().
  */
 int confine_check_main(int argc, char **argv);
+
+/*
+ * Lets the connections continue that a resource has closed while it was parked (K25). The arguments
+ * are FILTER, UNIT, RUN_DIRECTORY, RESOURCE, the generation of the lease, and the time in
+ * microseconds since which this instance runs. A failure is printed as by footprint_main().
+ */
+int confine_resume_main(int argc, char **argv);
 
 #endif

@@ -48,6 +48,13 @@ struct driver_run {
 	bool outlived_stop;  /* with `confirming`: `status` has reported "running" */
 };
 
+/* What the lease filter must know about the instance of an isolated resource (K25). */
+struct instance_life {
+	/* The start of the instance, or else of the daemon; HA_TIME_NEVER after a stop. */
+	ha_time running_since;
+	bool resumed; /* Its group has resumed, and the filter has not been told yet. */
+};
+
 /* What the probe program of a resource has shown about itself since the daemon started (G37a). */
 struct probe_history {
 	bool has_answered; /* It has said whether the resource runs. */
@@ -138,12 +145,14 @@ struct resources {
 	/* By resource number: hash of the text of the probe that found it; 0: not found. */
 	uint64_t findings[RESOURCES_MAX];
 	struct probe_history probe_history[RESOURCES_MAX]; /* by resource number */
+	struct instance_life lives[RESOURCES_MAX];	   /* by resource number */
 	bool logged_no_cgroups;
 	struct unmanaged_scan *unmanaged;
 	sd_event_source *probe_timer;	/* NULL while no probe waits for its repetition */
 	sd_event_source *stop_timer;	/* NULL while no stop waits to repeat `status` */
 	sd_event_source *recheck_timer; /* NULL while no resource is isolated */
 	sd_event_source *mount_watch;	/* likewise */
+	sd_event_source *resume_source; /* NULL while no resumed resource waits for its job */
 	ha_time rechecked_at;		/* when the last check of all isolated resources began */
 	ha_time first_recheck_at;	/* when the resource that started last is checked again */
 };

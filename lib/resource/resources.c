@@ -627,6 +627,9 @@ void resources_begin_operation(struct resources *r, struct resource_command *cmd
 	 */
 	verify_cancel_job(r, cmd->number);
 	unit_follow_cancel(r, index);
+	if (!cmd->role_change)
+		r->lives[cmd->number] = (struct instance_life){
+			.running_since = stop ? HA_TIME_NEVER : clock_boottime()};
 	r->runs[index] =
 		(struct driver_run){.operation = cmd->operation,
 				    .watch_job = cmd->role_change ? r->runs[index].watch_job : 0,
@@ -1258,6 +1261,7 @@ void resources_reload(struct resources *r, const struct config *config)
 		verify_cancel_job(r, next);
 		r->monitor_trust[next] = MONITOR_TRUSTED;
 		r->findings[next] = 0;
+		r->lives[next] = (struct instance_life){.running_since = clock_boottime()};
 		r->probe_history[next] = (struct probe_history){0};
 		runs[i].number = next++;
 	}
@@ -1301,8 +1305,10 @@ int resources_new(const struct resource_context *ctx, const char *run_directory,
 	r->package_lock_fd = open(PACKAGE_LOCK, O_RDONLY | O_CLOEXEC);
 	r->on_verified = on_verify_job_done;
 	r->on_upgraded = on_upgrade_job_done;
-	for (uint16_t i = 0; i < RESOURCES_MAX; i++)
+	for (uint16_t i = 0; i < RESOURCES_MAX; i++) {
 		r->runs[i].number = i;
+		r->lives[i].running_since = clock_boottime();
+	}
 	k = r->marker_dir_fd = run_marker_open_dir(run_directory);
 	if (k >= 0)
 		clones_restore_state(r);
@@ -1330,6 +1336,7 @@ struct resources *resources_free(struct resources *r)
 	(void)sd_event_source_disable_unref(r->probe_timer);
 	(void)sd_event_source_disable_unref(r->stop_timer);
 	(void)sd_event_source_disable_unref(r->recheck_timer);
+	(void)sd_event_source_disable_unref(r->resume_source);
 	(void)sd_event_source_disable_unref(r->mount_watch);
 	for (uint16_t i = 0; i < RESOURCES_MAX; i++)
 		free(r->verifications[i]);

@@ -1,15 +1,19 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The daemon's side of the jobs in lib/resource/unit_jobs.c (G97, G98) and unsent.c (G99a). */
+/* The daemon's side of the jobs in unit_jobs.c (G97, G98), unsent.c (G99a) and confine.c (K25). */
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
+#include "lib/resource/footprint.h"
 #include "lib/resource/internal.h"
 #include "lib/resource/run_marker.h"
 #include "lib/resource/unit_jobs.h"
 #include "lib/resource/unsent.h"
 #include "lib/util/log.h"
 
-#define UPGRADE_MAX_US	(600 * USEC_PER_SEC)
-#define DROP_TIMEOUT_US (20 * USEC_PER_SEC)
+#define UPGRADE_MAX_US	  (600 * USEC_PER_SEC)
+#define DROP_TIMEOUT_US	  (20 * USEC_PER_SEC)
+#define RESUME_TIMEOUT_US (20 * USEC_PER_SEC)
 
 static void start_unit_job(struct resources *r, uint16_t index, int (*entry)(int, char **),
 			   uint64_t timeout_us, proc_done_fn *done)
@@ -118,6 +122,76 @@ void resources_on_lease_lost(struct resources *r)
 		run->urgent = true;
 		unit_follow_stop(r, i, false);
 	}
+}
+
+static void on_connections_resumed(uint32_t, const struct proc_result *end, void *)
+{
+	if (!proc_succeeded(end))
+		log_warning("cannot unblock the connections that a parked resource has closed: %s",
+			    end->text);
+}
+
+static int start_resume_job(struct resources *r, const struct resource_config *config,
+			    ha_time running_since)
+{
+	char filter[PATH_MAX], errmsg[EVENT_TEXT_SIZE], generation[24], since[24];
+	const char *argv[] = {filter,
+			      config->type->get_unit ? config->type->get_unit(config) : "",
+			      r->ctx.config->run_directory,
+			      config->name,
+			      generation,
+			      since,
+			      NULL};
+	const struct proc_program program = {.name = "resume",
+					     .argv = (char **)argv,
+					     .env = (char *[]){resources_find_bus_variable(), NULL},
+					     .entry = r->ctx.resume_connections,
+					     .reason_prefix = FOOTPRINT_REASON,
+					     .timeout_us = RESUME_TIMEOUT_US};
+	int k = r->ctx.get_lease_filter(filter, errmsg, r->ctx.userdata);
+
+	if (k < 0)
+		return k;
+	(void)snprintf(generation, sizeof generation, "%" PRIu64,
+		       r->ctx.get_lease_generation(r->ctx.userdata));
+	(void)snprintf(since, sizeof since, "%" PRIu64, running_since.us);
+	return proc_job_start(r->ctx.jobs, &program, on_connections_resumed, NULL);
+}
+
+/* An instance that has begun to stop meanwhile does not belong to the present lease. */
+static int on_resume_due(sd_event_source *, void *userdata)
+{
+	struct resources *r = userdata;
+
+	r->resume_source = sd_event_source_disable_unref(r->resume_source);
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
+		const struct resource_config *config = resources_config_at(r, i);
+		struct instance_life *life = &r->lives[r->runs[i].number];
+		int k = life->resumed ? start_resume_job(r, config, life->running_since) : 0;
+
+		life->resumed = false;
+		if (k < 0)
+			log_warning("cannot unblock the connections that resource %s has closed "
+				    "while it was parked: %s",
+				    config->name, strerror(-k));
+	}
+	return 0;
+}
+
+/* The jobs are deferred, because the kernel gets the new lease only after this event. */
+void resources_on_group_resumed(struct resources *r, uint16_t group)
+{
+	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
+		const struct resource_config *config = resources_config_at(r, i);
+
+		if (config->group == group && config->isolated &&
+		    run_marker_exists(r->marker_dir_fd, config->name))
+			r->lives[r->runs[i].number].resumed = true;
+	}
+	if (!r->resume_source &&
+	    (sd_event_add_defer(r->ctx.event, &r->resume_source, on_resume_due, r) < 0 ||
+	     sd_event_source_set_priority(r->resume_source, r->ctx.priority) < 0))
+		log_err("out of memory; cannot unblock the closed connections of a parked group");
 }
 
 static void post_upgrade_phase(struct resources *r, uint16_t index, enum upgrade_phase phase)

@@ -150,6 +150,13 @@ static int offer_lease_filter(char ret_path[static PATH_MAX], char errmsg[static
 	return r;
 }
 
+static uint64_t get_lease_generation(void *userdata)
+{
+	const struct agent *agent = userdata;
+
+	return hb_bpf_get_lease_generation(agent->bpf.programs);
+}
+
 void resource_report_macs(struct agent *agent)
 {
 	const struct config *config = agent->ctx.config;
@@ -205,8 +212,10 @@ int resource_ops_init(struct agent *agent)
 		.instance = get_clone_instance_input,
 		.unprotect = unprotect_fip,
 		.get_lease_filter = offer_lease_filter,
+		.get_lease_generation = get_lease_generation,
 		.confine = confine_this_process,
 		.check_isolation = confine_check_main,
+		.resume_connections = confine_resume_main,
 		.network_changed = on_network_changed,
 	};
 	int r = resources_new(&callbacks, agent->ctx.config->run_directory, &agent->resources);
