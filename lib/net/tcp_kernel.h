@@ -80,10 +80,10 @@ struct tcp_placement tcp_kernel_locate_address(const struct ifaddrs *interfaces,
 
 /*
  * Sends a segment without data, with sequence and acknowledgement number 0, from the local to the
- * remote end. It has the flag ACK, and also SYN if `syn` is set (TC5). `interface` matters only for
- * link-local addresses. The kernel refuses the segment unless the local address is assigned.
+ * remote end (TC5). `flags` consists of TH_SYN and TH_ACK. `interface` matters only for link-local
+ * addresses. The kernel refuses the segment unless the local address is assigned.
  */
-_must_check_ int tcp_kernel_send_tickle(const struct tcp_connection *connection, bool syn,
+_must_check_ int tcp_kernel_send_tickle(const struct tcp_connection *connection, uint8_t flags,
 					unsigned int interface);
 
 #endif

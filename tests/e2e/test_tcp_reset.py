@@ -276,6 +276,32 @@ def test_stateful_firewall_before_clients(use_cluster):
 
 
 @slow
+@pytest.mark.parametrize('node_firewall', [False, True], ids=['router', 'router-and-nodes'])
+def test_stateful_firewall_before_a_server(use_cluster, node_firewall):
+    """The owner has idle outgoing connections from the floating IPs, as to a database."""
+    c, owner = start(use_cluster)
+    c.add_inner_host('c', 'far', 80)
+    c.add_firewall('c', 'forward', 'iifname inner meta l4proto tcp ct state new drop;')
+    for n in c.names:
+        c.ip(n, 'route add 10.80.0/24 via 10.90.0.254', 'route add fd80::/64 via fd90::254')
+        if node_firewall:
+            c.add_firewall(n, 'input')
+    with c.inside('far'):
+        server = socket.create_server(('', 5432), family=socket.AF_INET6, dualstack_ipv6=True)
+    c.sockets.append(server)
+    helper, sessions = c.helper_pid(owner), []
+    os.kill(helper, signal.SIGSTOP)  # as in connect_shared()
+    for source, address in [(VIP, '10.80.0.2'), (VIP6, 'fd80::2')] * 30:
+        c.connect([(address, 5432)], owner, (source, 0))
+        sessions.append(server.accept()[0])
+    c.sockets += sessions
+    os.kill(helper, signal.SIGCONT)
+    wait_shared(c, owner, sessions)
+    c.power_off(owner)
+    c.wait('the server to be told', lambda: len(ended(sessions)) == len(sessions), 20)
+
+
+@slow
 def test_node_firewall_rejects_unknown_connections(use_cluster):
     """Tests the rule that docs/floating-ips.md recommends."""
     c, owner = start(use_cluster)

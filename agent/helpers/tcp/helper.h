@@ -79,6 +79,8 @@ struct tcp_helper {
 	struct tcp_counters counters; /* at the last scan of the sockets */
 	ha_time tickle_at, sweep_at;
 	size_t tickle_position; /* where the current pass through `stale` continues */
+	/* A bit for each local port that only outgoing connections use, as of this pass (TC10). */
+	uint8_t outgoing_ports[(UINT16_MAX + 1) / 8];
 	struct varlink_listener listener;
 	int accepted_fd; /* a stream whose first byte has not arrived, or -1 */
 	struct tcp_outbound out[NODES_MAX];

@@ -27,13 +27,13 @@ static uint32_t sum_words(const void *data, size_t size)
 	return sum;
 }
 
-static struct tcphdr build_tcp_header(const struct tcp_connection *c, bool syn)
+static struct tcphdr build_tcp_header(const struct tcp_connection *c, uint8_t flags)
 {
 	size_t skip = IN6_IS_ADDR_V4MAPPED(&c->local) ? 12 : 0;
 	struct tcphdr tcp = {.th_sport = c->local_port,
 			     .th_dport = c->remote_port,
 			     .th_off = sizeof tcp / 4,
-			     .th_flags = syn ? TH_SYN | TH_ACK : TH_ACK,
+			     .th_flags = flags,
 			     .th_win = htons(WINDOW)};
 	uint32_t sum = sum_words(c->local.s6_addr + skip, 16 - skip) +
 		       sum_words(c->remote.s6_addr + skip, 16 - skip) + IPPROTO_TCP +
@@ -118,9 +118,9 @@ static int send_ipv6(const struct tcp_connection *c, struct tcphdr tcp, unsigned
 	return send_raw_packet(&fd, AF_INET6, &packet, tcp);
 }
 
-int tcp_kernel_send_tickle(const struct tcp_connection *c, bool syn, unsigned int interface)
+int tcp_kernel_send_tickle(const struct tcp_connection *c, uint8_t flags, unsigned int interface)
 {
-	struct tcphdr tcp = build_tcp_header(c, syn);
+	struct tcphdr tcp = build_tcp_header(c, flags);
 
 	return IN6_IS_ADDR_V4MAPPED(&c->local) ? send_ipv4(c, tcp) : send_ipv6(c, tcp, interface);
 }

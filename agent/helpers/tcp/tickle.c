@@ -2,7 +2,10 @@
 /* Schedules the tickles for the stale connections of the addresses that this node has (TC5). */
 #include "agent/helpers/tcp/helper.h"
 
+#include "lib/util/file.h"
+
 #include <errno.h>
+#include <netinet/tcp.h>
 
 #define TICKLES_PER_BURST 128
 #define BURST_INTERVAL_US USEC_PER_MSEC
@@ -47,6 +50,39 @@ static ha_time get_earliest_due_time(const struct tcp_helper *h, ha_time now)
 	return earliest;
 }
 
+static void exclude_listener(const struct tcp_socket *s, void *helper)
+{
+	uint16_t port = ntohs(s->connection.local_port);
+
+	((struct tcp_helper *)helper)->outgoing_ports[port / 8] &= (uint8_t) ~(1U << port % 8);
+}
+
+/*
+ * The list does not say which end has opened a connection. The kernel takes the port of an outgoing
+ * one from its ephemeral range, and no service listens on it (TC10).
+ */
+static void find_outgoing_ports(struct tcp_helper *h)
+{
+	char range[32] = "32768 60999", *rest;
+	unsigned long first, last;
+
+	(void)file_read_line("/proc/sys/net/ipv4/ip_local_port_range", range, sizeof range);
+	first = strtoul(range, &rest, 10);
+	last = strtoul(rest, NULL, 10);
+	memset(h->outgoing_ports, 0, sizeof h->outgoing_ports);
+	for (unsigned long port = first; port <= last && port <= UINT16_MAX; port++)
+		h->outgoing_ports[port / 8] |= (uint8_t)(1U << port % 8);
+	/* After a failure, some clients get a SYN that they do not need. */
+	(void)!tcp_kernel_list_sockets(1U << TCP_LISTEN, exclude_listener, h);
+}
+
+static bool is_outgoing(const struct tcp_helper *h, const struct tcp_connection *c)
+{
+	uint16_t port = ntohs(c->local_port);
+
+	return h->outgoing_ports[port / 8] & 1U << port % 8;
+}
+
 static void tickle_client(struct tcp_helper *h, struct tcp_connection *c, bool tracked, ha_time now)
 {
 	struct tcp_watched_address *a = tcp_find_address(h, &c->local);
@@ -54,8 +90,14 @@ static void tickle_client(struct tcp_helper *h, struct tcp_connection *c, bool t
 	 * Connection tracking would record a plain ACK as a connection from the server to the
 	 * client, and then class the client's next SYN from the same port as invalid.
 	 */
-	int r = tcp_kernel_send_tickle(c, schedule[c->tickles].syn || tracked, a->interface);
+	bool syn = schedule[c->tickles].syn || tracked;
+	int r = 0;
 
+	/* A firewall drops a SYN-ACK from the end that has opened the connection (TC10). */
+	if (syn && is_outgoing(h, c))
+		r = tcp_kernel_send_tickle(c, TH_SYN, a->interface);
+	if (r >= 0)
+		r = tcp_kernel_send_tickle(c, syn ? TH_SYN | TH_ACK : TH_ACK, a->interface);
 	if (r == -EPERM || r == -EACCES) /* Other errors concern one client, or are temporary. */
 		tcp_report_problem(h, TCP_PROBLEM_TICKLE,
 				   "cannot send tickle ACKs: %s. Check the outbound firewall rules",
@@ -79,6 +121,7 @@ void tcp_send_due_tickles(struct tcp_helper *h, ha_time now)
 		if (ha_time_since(now, h->scanned_at) > SCAN_AGE_MAX_US)
 			tcp_scan(h, false, NULL);
 		tcp_list_subtract(&h->stale, &h->live);
+		find_outgoing_ports(h);
 	}
 	for (; h->tickle_position < h->stale.n && sent < TICKLES_PER_BURST; h->tickle_position++) {
 		struct tcp_connection *c = &h->stale.item[h->tickle_position];
