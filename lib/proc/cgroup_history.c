@@ -145,7 +145,9 @@ static void rewrite_file(void)
 	       history->list[history->n - 1].removed.us)
 		free(history->list[--history->n].path);
 	(void)snprintf(temporary, sizeof temporary, "%s.new", writer.path);
-	fd = open(temporary, O_WRONLY | O_CREAT | O_TRUNC | O_NOFOLLOW | O_CLOEXEC, 0600);
+	/* The previous daemon's helper may still be writing, and the lines must not mix. */
+	(void)unlink(temporary);
+	fd = open(temporary, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0)
 		return;
 	for (const struct cgroup_record *at = history->list; at < history->list + history->n; at++)

@@ -58,7 +58,8 @@ static inline int proc_fixture_teardown(void **state)
 
 	(void)proc_jobs_free(f->jobs);
 	sd_event_unref(f->event);
-	(void)snprintf(command, sizeof command, "rm -rf %s", f->dir);
+	/* The job helper exits a moment later, and may still create a file at the old path. */
+	(void)snprintf(command, sizeof command, "d=%s; mv $d $d~ && rm -rf $d~", f->dir);
 	assert_int_equal(system(command), 0);
 	free(f);
 	return 0;

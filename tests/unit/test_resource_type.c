@@ -373,14 +373,15 @@ static int setup(void **state)
 static int teardown(void **state)
 {
 	struct fixture *f = *state;
-	char command[64];
+	char command[128];
 
 	f->resources = resources_free(f->resources);
 	assert_int_equal(toy_state.states, 0);
 	f->jobs = proc_jobs_free(f->jobs);
 	f->loop = sd_event_unref(f->loop);
 	(void)config_free(f->config);
-	(void)snprintf(command, sizeof command, "rm -rf %s", f->directory);
+	/* The job helper exits a moment later, and may still create a file at the old path. */
+	(void)snprintf(command, sizeof command, "d=%s; mv $d $d~ && rm -rf $d~", f->directory);
 	assert_int_equal(system(command), 0);
 	free(f);
 	return 0;
