@@ -158,8 +158,9 @@ static int resume_connections(char **argv)
 		cgroup = isolation_open_unit_cgroup(argv[RESUME_UNIT], &main_pid);
 	else
 		cgroup = cgroup_open_by_name(argv[RESUME_RUN_DIRECTORY], argv[RESUME_RESOURCE]);
+	/* The service may have exited while it was parked, or not have begun to run (L30). */
 	if (cgroup < 0)
-		return cgroup;
+		return cgroup == -ENOENT || cgroup == -ESRCH ? 0 : cgroup;
 	return hb_bpf_resume_cgroup(argv[RESUME_FILTER], cgroup, cgroup_read_id(cgroup), generation,
 				    since);
 }
