@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests parking (docs/design/parking.md) with a watchdog, fencing, BGP and a hot restart."""
+"""Tests parking (docs/design/parking.md) with watchdogs, tie-breakers, BGP and a hot restart."""
 import contextlib
 import signal
 import time
@@ -9,9 +9,10 @@ import pytest
 from lib import Cluster
 from power import PoweredCluster
 from routed_cluster import RoutedCluster
+from test_arbiter import Pair
 from test_bgp import hot_restart, wait_guard_ready
 from test_fencing import check_fenced_takeover, start_served_watch, wait_fencing_ready
-from test_watchdog import WATCHDOG_CONFIG, FakeWatchdog
+from test_watchdog import WATCHDOG_CONFIG, FakeWatchdog, WatchdogCluster
 
 pytestmark = [pytest.mark.root, pytest.mark.netns, pytest.mark.slow]
 
@@ -52,6 +53,46 @@ def test_watchdog_is_fed_while_a_group_is_parked(use_cluster):
             feeds = len(devices[owner].fed())
             c.wait('two timeouts', lambda: len(devices[owner].fed()) > feeds + 8)
         assert not any(device.all('reset') for device in devices.values())
+
+
+def test_owner_that_returns_during_its_stop_is_not_reset(use_cluster):
+    """The stop outlasts the watchdog's timeout, but the node has a lease again by then."""
+    c = use_cluster(WatchdogCluster(seconds=8)).start_and_wait_fed(feeds=1)
+    c.order('svc', 'slow-stop')
+    c.block('n1')
+    c.wait('the stop', lambda: ('n1', 'stop') in c.told('svc')[1:])
+    c.wait_event('watchdog-expiring')
+    c.block('n1', False)
+    feeds = len(c.device.fed())
+    c.wait('a timeout to pass', lambda: len(c.device.fed()) > feeds + 4 or c.device.all('reset'))
+    assert not c.device.all('reset')
+    c.repair('svc', 'slow-stop')
+    c.wait_group('n1', 'g', current=['n1'])
+    assert ('n2', 'start') not in c.told('svc')
+
+
+def test_pair_with_a_gateway_keeps_its_owners(use_cluster):
+    """Each node runs one group, and reaches the gateway first in one of the outages."""
+    c = use_cluster(enable_parking(Pair(), '0'))
+    c.groups = c.groups.replace('name = "db";', 'name = "db"; park_timeout = "5m";')
+    c.up()
+    before = c.wait('both groups', c.whole)
+    for first in c.names:
+        with parked(c, before['web'], c.names):
+            c.wait('the other group to be parked', lambda: c.group(before['db'], 'db')['parked'])
+            c.block(first, False)
+            time.sleep(0.8)  # longer than a takeover, and shorter than the wait for the peer
+        assert c.wait('both groups', c.whole) == before
+
+
+def test_short_outage_of_a_fenced_pair_powers_off_no_node(use_cluster):
+    c = use_cluster(PoweredCluster()).up()
+    owner = wait_fencing_ready(c)
+    c.block(owner)
+    c.wait('the request to fence', lambda: c.events(owner, 'fence-requested'))
+    c.block(owner, False)
+    c.wait('its cancellation', lambda: c.events(owner, 'fence-cancelled'))
+    assert c.wait_stable() == owner and not any(map(c.offs, c.names))
 
 
 def test_owner_is_fenced_only_after_the_delay(use_cluster):

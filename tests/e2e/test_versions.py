@@ -77,7 +77,7 @@ def hot_restart(c, node, programs):
 @pytest.mark.timeout(2700)  # the build at low priority is slow on a busy machine
 def test_two_versions(use_cluster):
     """Every second node runs the previous release. Tests commands, event replication, and
-    failovers and hot restarts in both directions.
+    failovers in both directions, and a hot restart.
     """
     previous = build_previous_release()
     c = use_cluster(make_bpf_cluster(nodes=5, detection='1s').up(start=False))
@@ -114,8 +114,10 @@ def test_two_versions(use_cluster):
     wait_datapath_active(c)
     since = w.now()
     hot_restart(c, 'n3', lib.BIN)
-    # The way back is open as long as the core state has no field that the previous release lacks.
-    hot_restart(c, 'n3', previous)
+    # The previous release lacks fields of the core state, so it leaves the running daemon alone.
+    back = [f'{previous}/holdfastd', '--hand-over', '--config', f'{c.dir}/n3/conf']
+    check(c.spawn('n3', back, 'hand-over.log').wait() != 0, 'the hot restart was not refused')
+    check(c.agents['n3'].poll() is None, 'the running daemon has exited')
     check(c.address_owners() == ['n3'], 'a hot restart has moved the group')
     check_no_request_lost(c, w, since)
     check_single_owner(w, start, w.now())
