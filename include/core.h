@@ -904,6 +904,7 @@ struct core_group_info {
 	bool failed; /* The group should run, but has failed on every eligible node. */
 	/* A resource has failed on `current`, but another service of the group runs (G20a). */
 	bool partly_failed;
+	bool upgrading;	      /* The group is online, but a resource waits for an upgrade (G98). */
 	uint16_t failed_part; /* with `partly_failed`: the index of that resource */
 	uint16_t waits_for;   /* another group that this group waits for (G13), or UINT16_MAX */
 	/*

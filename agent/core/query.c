@@ -417,6 +417,11 @@ void core_get_group_info(const struct core *c, uint16_t group, ha_time now,
 	}
 	if (a->state != GROUP_ONLINE)
 		return;
+	const struct group *g = &c->groups.entries[group];
+	for (uint16_t k = 0; k < g->n; k++)
+		if (c->peers[holder].resources[g->first + k].state == RESOURCE_STARTING &&
+		    !record_stops_resource(record, k))
+			ret->upgrading = true;
 	ret->online_us = is_self(c, holder)
 				 ? ha_time_since(now, a->since)
 				 : ha_time_since(c->peers[holder].header.stamp, a->since) +

@@ -105,6 +105,12 @@ story an upgrade pauses only the monitors of its group, and is no failure (G98)
 		wait 100ms; g0 on n0; n0 checks m0
 	no event RESOURCE_LOST
 
+story every node knows that a group is down for an upgrade, and the group stays (G98)
+	a parkable group; start; n0 gets UPGRADE resource=r1 phase=UPGRADE_RUNNING; wait 100ms
+	during 30s n0.g0.upgrading and n1.g0.upgrading and n2.g0.upgrading
+	n0 gets UPGRADE resource=r1 phase=UPGRADE_NONE; wait 100ms
+	not n0.g0.upgrading; not n1.g0.upgrading; g0 on n0; nothing was restarted
+
 story a node that shuts down stops its parked groups
 	a parkable group; start; the network fails for 100ms; n0 leaves; wait 10ms; n0 runs none of r0 r1
 

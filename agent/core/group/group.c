@@ -810,6 +810,7 @@ void group_on_upgrade(struct core *c, const struct core_event *event)
 	bool online = c->groups.resources[i].state == RESOURCE_ONLINE;
 
 	c->groups.resources[i].upgrade = online ? event->upgrade.phase : (uint8_t)UPGRADE_NONE;
+	core_set_pending(c, TODO_GROUPS);
 	if (online && event->upgrade.phase == UPGRADE_RUNNING)
 		core_log_resource_event(c, EVENT_UPGRADE_WAIT, i);
 }
@@ -1328,6 +1329,19 @@ static bool keeps_real_report(const struct core *c, uint16_t group)
 	       c->peers[c->self].groups[group].state == GROUP_OFFLINE;
 }
 
+/*
+ * A resource that waits for a package upgrade is reported as starting, so that every node knows
+ * that it does not serve. Its group stays online, so that the placement is not affected (G98).
+ */
+static uint8_t reported_resource_state(const struct core *c, uint16_t index)
+{
+	enum resource_state state = core_get_resource_state(c, index, c->self);
+
+	if (state == RESOURCE_ONLINE && c->groups.resources[index].upgrade == UPGRADE_RUNNING)
+		return RESOURCE_STARTING;
+	return (uint8_t)state;
+}
+
 static void publish_observed_state(struct core *c)
 {
 	struct peer *local = &c->peers[c->self];
@@ -1337,7 +1351,7 @@ static void publish_observed_state(struct core *c)
 		if (keeps_real_report(c, c->cfg.resources[i].group))
 			continue;
 		local->resources[i] = (struct resource_observed){
-			.state = (uint8_t)core_get_resource_state(c, i, c->self),
+			.state = reported_resource_state(c, i),
 			.failures = count_reported_failures(&c->groups.resources[i]),
 		};
 		c->groups.deadline = ha_time_min(c->groups.deadline, resource_next_deadline(c, i));

@@ -87,6 +87,8 @@ static enum group_service classify_running_group(const struct health_input *inpu
 		return SERVICE_UNREACHED;
 	if (obstacle == PREREQ_MISSING) /* The group waits for a path to its disk (E21). */
 		return SERVICE_UNKNOWN;
+	if (g->upgrading)
+		return SERVICE_DOWN;
 	if (g->n_stopped && g->n_stopped == g->n_resources)
 		return SERVICE_STOPPED;
 	if (g->partly_failed)
@@ -453,6 +455,9 @@ static void describe_down_group(const struct health_input *input, const struct h
 	else if ((online || starting) && node && g->unmet_prereq[g->current] == PREREQ_MISSING)
 		health_format(text, "group %s waits on %s: %s", g->name, node,
 			      prereq ?: "a disk has no working path");
+	else if (g->upgrading && node)
+		health_format(text, "group %s is down on %s until a package upgrade has ended",
+			      g->name, node);
 	else if (online && node)
 		health_format(text, "clients cannot reach group %s on %s%s%s", g->name, node,
 			      prereq ? ": " : "", prereq ?: "");
