@@ -29,6 +29,7 @@ struct driver_run {
 	uint32_t recheck_job; /* ID of the job that checks the isolation again; 0: none */
 	uint32_t unit_job;    /* ID of the job that follows a unit's stop or upgrade; 0: none */
 	bool lost_in_upgrade; /* the unit was found stopped while `unit_job` ran */
+	bool ended_by_itself; /* with an upgrade's `unit_job`: no job of systemd stopped the unit */
 	bool stop;
 	bool role_change;   /* the operation is a promotion or a demotion */
 	bool demote;	    /* with `role_change`: the operation is a demotion */

@@ -100,6 +100,11 @@ void systemd_end_isolation(struct systemd *systemd, const char *unit);
 void systemd_watch_unit(struct systemd *systemd, uint16_t number, const char *unit);
 void systemd_unwatch_unit(struct systemd *systemd, uint16_t number);
 /*
+ * Whether the watched unit was seen to stop running while systemd had no job for it, as after an
+ * exit or a signal, and has not run since. False if the watch has missed the stop (G98).
+ */
+bool systemd_unit_ended_by_itself(const struct systemd *systemd, uint16_t number);
+/*
  * Returns the cgroup of an inactive or failed unit if systemd has not released it because processes
  * remain in it, and NULL otherwise. May be called only from the callback `done`.
  */

@@ -11,6 +11,14 @@
 #include <string.h>
 #include <systemd/sd-daemon.h>
 
+/* What the signals have shown since the unit was last running. */
+enum unit_life {
+	LIFE_UNKNOWN, /* This connection to systemd has not seen the unit running. */
+	LIFE_RUNNING,
+	LIFE_HAS_JOB, /* A job was pending while the unit ran, or when it left that state. */
+	LIFE_ENDED_BY_ITSELF, /* The unit has stopped running without a job. */
+};
+
 struct unit_watch {
 	struct unit_watch *next;
 	struct systemd *systemd;
@@ -30,6 +38,7 @@ struct unit_watch {
 	 */
 	ha_time active_since, restarts_since;
 	char failure[24]; /* systemd's result of a failure that is not yet reported, or "" */
+	enum unit_life life;
 };
 
 /*
@@ -137,6 +146,8 @@ static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error
 	watch->call = sd_bus_slot_unref(watch->call);
 	if (systemd_has_pending_operation(systemd, watch->unit))
 		watch->failure[0] = '\0';
+	if (state && systemd_is_running(state) && watch->life != LIFE_HAS_JOB)
+		watch->life = LIFE_RUNNING;
 	if (state && systemd_is_running(state) && *watch->failure)
 		report_repaired_failure(watch);
 	if (state && !systemd_is_running(state) && systemd->config.interrupted)
@@ -170,32 +181,61 @@ static void query_active_state(struct unit_watch *watch)
 					   "ActiveState", &call);
 }
 
-/* A restart resets the property Result within 100 ms, so a query could come too late. */
-static void note_failure(struct unit_watch *watch, sd_bus_message *m)
+/* The properties that a PropertiesChanged signal contains. Absent strings are NULL. */
+struct unit_change {
+	const char *result, *active_state;
+	uint32_t job; /* 0: none. systemd sends this property together with `active_state`. */
+};
+
+static int read_changed_property(sd_bus_message *m, const char *name, struct unit_change *change)
 {
-	const char *name, *result;
+	if (strcmp(name, "Result") == 0)
+		return sd_bus_message_read(m, "v", "s", &change->result);
+	if (strcmp(name, "ActiveState") == 0)
+		return sd_bus_message_read(m, "v", "s", &change->active_state);
+	if (strcmp(name, "Job") == 0)
+		return sd_bus_message_read(m, "v", "(uo)", &change->job, NULL);
+	return sd_bus_message_skip(m, "v");
+}
+
+static bool read_unit_change(sd_bus_message *m, struct unit_change *ret)
+{
+	const char *name;
 
 	if (sd_bus_message_skip(m, "s") < 0 || sd_bus_message_enter_container(m, 'a', "{sv}") <= 0)
-		return;
-	while (sd_bus_message_enter_container(m, 'e', "sv") > 0 &&
-	       sd_bus_message_read(m, "s", &name) > 0) {
-		if (strcmp(name, "Result") == 0) {
-			if (sd_bus_message_read(m, "v", "s", &result) > 0 &&
-			    strcmp(result, "success") != 0)
-				(void)snprintf(watch->failure, sizeof watch->failure, "%s", result);
-			return;
-		}
-		if (sd_bus_message_skip(m, "v") < 0 || sd_bus_message_exit_container(m) < 0)
-			return;
-	}
+		return false;
+	while (sd_bus_message_enter_container(m, 'e', "sv") > 0)
+		if (sd_bus_message_read(m, "s", &name) <= 0 ||
+		    read_changed_property(m, name, ret) < 0 || sd_bus_message_exit_container(m) < 0)
+			return false;
+	return true;
+}
+
+/*
+ * Every request to stop or restart a unit becomes a job of systemd. The job may be gone before a
+ * query is answered, but systemd signals it before it changes the unit's state (G98).
+ */
+static void follow_life_cycle(struct unit_watch *watch, const struct unit_change *change)
+{
+	if (systemd_is_running(change->active_state))
+		watch->life = change->job ? LIFE_HAS_JOB : LIFE_RUNNING;
+	else if (watch->life == LIFE_RUNNING)
+		watch->life = change->job ? LIFE_HAS_JOB : LIFE_ENDED_BY_ITSELF;
 }
 
 static int on_properties_changed(sd_bus_message *m, void *userdata, sd_bus_error *)
 {
 	struct unit_watch *watch = userdata;
+	struct unit_change change = {0};
 
-	if (!systemd_has_pending_operation(watch->systemd, watch->unit))
-		note_failure(watch, m);
+	if (!read_unit_change(m, &change))
+		watch->life = LIFE_UNKNOWN;
+	else if (change.active_state)
+		follow_life_cycle(watch, &change);
+	/* A restart resets the property Result within 100 ms, so a query could come too late. */
+	if (change.result && strcmp(change.result, "success") != 0 &&
+	    !systemd_has_pending_operation(watch->systemd, watch->unit))
+		(void)snprintf(watch->failure, sizeof watch->failure, "%s", change.result);
 	if (!watch->timer) /* if the timer is running, it will query the state soon */
 		query_active_state(watch);
 	return 0;
@@ -206,6 +246,7 @@ static int subscribe_to_unit(struct unit_watch *watch)
 	_cleanup_free_ char *path = NULL;
 	int r = sd_bus_path_encode(UNIT_PREFIX, watch->unit, &path);
 
+	watch->life = LIFE_UNKNOWN;
 	watch->signals = sd_bus_slot_unref(watch->signals);
 	watch->call = sd_bus_slot_unref(watch->call);
 	watch->substate_call = sd_bus_slot_unref(watch->substate_call);
@@ -268,6 +309,14 @@ void systemd_unwatch_unit(struct systemd *systemd, uint16_t number)
 	free(watch);
 }
 
+bool systemd_unit_ended_by_itself(const struct systemd *systemd, uint16_t number)
+{
+	for (const struct unit_watch *watch = systemd->watches; watch; watch = watch->next)
+		if (watch->number == number)
+			return watch->life == LIFE_ENDED_BY_ITSELF;
+	return false;
+}
+
 void systemd_unwatch_all(struct systemd *systemd)
 {
 	while (systemd->watches)
@@ -278,6 +327,7 @@ void systemd_unwatch_all(struct systemd *systemd)
 void systemd_watch_unit(struct systemd *systemd, uint16_t number, const char *unit)
 {
 	struct unit_watch *watch = calloc(1, sizeof *watch);
+	bool ended_by_itself = systemd_unit_ended_by_itself(systemd, number);
 
 	systemd_unwatch_unit(systemd, number);
 	if (!watch || !(watch->unit = strdup(unit))) {
@@ -292,4 +342,6 @@ void systemd_watch_unit(struct systemd *systemd, uint16_t number, const char *un
 	systemd->watches = watch;
 	if (systemd_connect(systemd) < 0 || subscribe_to_unit(watch) < 0)
 		systemd_schedule_reconnect(systemd);
+	else if (ended_by_itself) /* A probe renews the watch, and must not erase this finding. */
+		watch->life = LIFE_ENDED_BY_ITSELF;
 }

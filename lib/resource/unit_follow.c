@@ -7,6 +7,7 @@
 #include "lib/resource/footprint.h"
 #include "lib/resource/internal.h"
 #include "lib/resource/run_marker.h"
+#include "lib/resource/systemd.h"
 #include "lib/resource/unit_jobs.h"
 #include "lib/resource/unsent.h"
 #include "lib/util/log.h"
@@ -223,16 +224,31 @@ bool resources_is_upgrading(const struct resources *r, uint16_t index)
 void resources_on_unit_interrupted(struct resources *r, uint16_t index)
 {
 	const struct resource_config *config = resources_config_at(r, index);
-	const struct driver_run *run = &r->runs[index];
+	struct driver_run *run = &r->runs[index];
 
 	/* The address of a clone is better moved to an instance that runs. */
-	if (!config->type->get_unit || config->everywhere || run->unit_job || run->stop ||
+	if (!config->type->get_unit || config->everywhere || run->stop ||
 	    (run->operation && !(run->operation & OPERATION_PROBE)) ||
 	    !unit_package_manager_runs(r->package_lock_fd) ||
 	    !run_marker_exists(r->marker_dir_fd, config->name))
 		return;
-	start_unit_job(r, index, unit_job_await_upgrade, UPGRADE_MAX_US, r->on_upgraded);
-	if (run->unit_job)
+	const struct systemd *systemd = resources_get_driver_state(r, config->type);
+	bool by_itself = systemd && systemd_unit_ended_by_itself(systemd, run->number);
+	uint32_t previous = run->unit_job;
+
+	/* A job is replaced if the unit has run and ended again between two of its polls. */
+	if (previous && (run->ended_by_itself || !by_itself))
+		return;
+	start_unit_job(r, index, by_itself ? unit_job_await_own_upgrade : unit_job_await_upgrade,
+		       UPGRADE_MAX_US, r->on_upgraded);
+	if (!run->unit_job) {
+		run->unit_job = previous;
+		return;
+	}
+	run->ended_by_itself = by_itself;
+	if (previous)
+		proc_job_abort(r->ctx.jobs, previous);
+	else
 		post_upgrade_phase(r, index, UPGRADE_RUNNING);
 }
 

@@ -159,14 +159,31 @@ static char *find_package(struct unit *u)
 	return *found ? strndup(found, strcspn(found, ":, ")) : NULL;
 }
 
-int unit_job_await_upgrade(int, char **argv)
+static bool has_job(struct unit *u)
+{
+	_cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
+	uint32_t job = 0;
+
+	if (sd_bus_get_property(u->bus, MANAGER_NAME, u->path, UNIT_INTERFACE, "Job", NULL, &reply,
+				"(uo)") < 0)
+		return false;
+	return sd_bus_message_read(reply, "(uo)", &job, NULL) > 0 && job != 0;
+}
+
+/* A restart leaves a unit stopped, with a job, until the units that precede it have started. */
+static bool stays_stopped(struct unit *u)
+{
+	return !has_job(u) && systemd_is_stopped(get_property(u, UNIT_INTERFACE, "ActiveState"));
+}
+
+static int await_upgrade(const char *name, bool ended_by_itself)
 {
 	_cleanup_close_ int lock = open(PACKAGE_LOCK, O_RDONLY | O_CLOEXEC);
 	_cleanup_(unit_close) struct unit u = {0};
 	_cleanup_free_ char *package = NULL;
 	bool is_own = false;
 
-	if (!unit_open(argv[0], &u))
+	if (!unit_open(name, &u))
 		return UNIT_JOB_NOTHING;
 	for (;; (void)usleep(UPGRADE_POLL_US)) {
 		const char *state = get_property(&u, UNIT_INTERFACE, "ActiveState");
@@ -178,14 +195,25 @@ int unit_job_await_upgrade(int, char **argv)
 		bool pending = package && is_unconfigured(package);
 
 		is_own |= pending;
-		/* A crash is excused only while the service's own files are being replaced. */
-		if (!is_own && (failed || property_is(&u, "SubState", "auto-restart")))
+		/* An exit or a crash is excused only while the service's own files are replaced. */
+		if (!is_own && (ended_by_itself || (failed && stays_stopped(&u)) ||
+				property_is(&u, "SubState", "auto-restart")))
 			return UNIT_JOB_NOTHING;
 		/* An instance, such as postgresql@15-main, often needs another package too. */
 		if (stopped &&
 		    (!unit_package_manager_runs(lock) ||
-		     !(is_own && !strchr(argv[0], '@') ? pending : is_unconfigured(NULL))) &&
-		    systemd_is_stopped(get_property(&u, UNIT_INTERFACE, "ActiveState")))
+		     !(is_own && !strchr(name, '@') ? pending : is_unconfigured(NULL))) &&
+		    stays_stopped(&u))
 			return UNIT_JOB_NEEDS_START;
 	}
+}
+
+int unit_job_await_upgrade(int, char **argv)
+{
+	return await_upgrade(argv[0], false);
+}
+
+int unit_job_await_own_upgrade(int, char **argv)
+{
+	return await_upgrade(argv[0], true);
 }

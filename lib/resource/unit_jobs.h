@@ -27,6 +27,8 @@ int unit_job_stop_blocked(int argc, char **argv);
 int unit_job_stop_hung(int argc, char **argv);
 /* Waits until the unit runs again, or until the upgrade that has stopped it is complete. */
 int unit_job_await_upgrade(int argc, char **argv);
+/* The same for a unit that has ended by itself. Only an upgrade of its own package is awaited. */
+int unit_job_await_own_upgrade(int argc, char **argv);
 /* Whether PACKAGE_LOCK, open as `fd`, is locked. False if `fd` is negative. Never blocks. */
 bool unit_package_manager_runs(int fd);
 

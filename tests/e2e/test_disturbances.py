@@ -21,6 +21,8 @@ printf '#!/bin/sh\\nwhile [ -e /run/busy ]; do sleep 0.1; done; ! systemctl is-a
     >app/DEBIAN/postinst
 chmod 755 app/DEBIAN app/DEBIAN/p*; dpkg-deb --build app; dpkg --install app.deb
 """
+LOCK = 'f = open("/var/lib/dpkg/lock-frontend", "w"); fcntl.lockf(f, fcntl.LOCK_EX)'
+WHILE_BUSY = 'while [ -e /run/busy ]; do sleep 0.1; done'
 
 
 class Disturbed(Services):
@@ -40,6 +42,28 @@ class Disturbed(Services):
 
     def expect_event(self, name, count=1):
         self.wait(f'event {name}', lambda: self.history().count(name) >= count)
+
+    def begin_installation(self, postinst):
+        """Installs a package on n1 that does not contain the unit. Returns the terminal of dpkg as
+        soon as the script `postinst` runs. /run/busy exists until the caller removes it."""
+        control = 'Package: extra\nVersion: 1\nArchitecture: all\nMaintainer: a\nDescription: a\n'
+        self.write('n1', '/root/extra/DEBIAN/control', control)
+        self.write('n1', '/root/extra/DEBIAN/postinst', f'#!/bin/sh -e\necho began\n{postinst}\n')
+        self.run('n1', 'chmod -R 755 extra; dpkg-deb --build extra; touch /run/busy')
+        dpkg = self.terminal('n1', 'dpkg --install extra.deb')
+        dpkg.expect('began')
+        return dpkg
+
+    def end_installation(self, dpkg):
+        self.run('n1', 'rm /run/busy')
+        assert dpkg.finish() == 0, dpkg.output
+        self.expect_answer(ADDRESS, 'n1')
+        self.wait_healthy()
+
+    def expect_down_for_upgrade(self):
+        for node in self.names:
+            self.wait_for(node, '{ holdfast status || true; } | grep "down.*package upgrade"')
+            assert self.group(node, 'app')['service'] == 'down'
 
     def change_config(self, script):
         self.run('n1', f"sed '{script}' /etc/holdfast/holdfast.conf >new.conf")
@@ -157,8 +181,7 @@ def test_package_upgrade_causes_no_recovery(c):
     assert not RECOVERIES & set(c.history())
 
     # APT holds its lock while it waits at a prompt, which excuses no crash.
-    lock = 'f = open("/var/lib/dpkg/lock-frontend", "w"); fcntl.lockf(f, fcntl.LOCK_EX)'
-    apt = c.terminal('n1', f"python3 -c 'import fcntl; {lock}; input(\"locked\")'")
+    apt = c.terminal('n1', f"python3 -c 'import fcntl; {LOCK}; input(\"locked\")'")
     apt.expect('locked')
     c.run('n1', 'systemctl kill --signal KILL app')
     c.expect_event('resource-lost')
@@ -170,6 +193,103 @@ def test_package_upgrade_causes_no_recovery(c):
     c.wait('the service to stop', lambda: not c.main_pid('n1'))
     c.block('n1')
     c.expect_answer(ADDRESS, 'n2')
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('postinst', ['', 'systemctl restart app'], ids=['unrelated', 'restart'])
+@pytest.mark.parametrize('signal', ['TERM', 'USR1'])
+def test_service_that_ends_by_itself_does_not_wait_for_dpkg(c, signal, postinst):
+    """systemd counts both SIGTERM and the exit status 0, which follows SIGUSR1, as a success."""
+    c.install_unit(
+        f'ExecStart=sh -c "trap \'exit 0\' USR1; {SERVER} 8080 & wait"\nExecStopPost=sleep 0.3'
+    )
+    c.add_service()
+    kill = f'sleep 0.05; systemctl kill --kill-whom main --signal {signal} app'
+    dpkg = c.begin_installation(f'{postinst}\n{kill}\n{WHILE_BUSY}')
+    c.expect_event('resource-lost')
+    c.expect_answer(ADDRESS, 'n1')
+    c.end_installation(dpkg)
+
+
+@pytest.mark.slow
+def test_other_package_may_stop_and_restart_the_service(c):
+    c.install_unit(f'ExecStart={SERVER} 8080')
+    c.add_service()
+    c.change_config('s/interval = "5s"/interval = "1s"/')
+    for meanwhile in 'sleep 4', 'holdfastd --hand-over; sleep 4':
+        dpkg = c.begin_installation(f'systemctl stop app; {WHILE_BUSY}; ! systemctl is-active app')
+        c.expect_down_for_upgrade()
+        c.run('n1', meanwhile)
+        c.end_installation(dpkg)
+
+    # needrestart runs when all packages are configured, and restarts several units at once. The
+    # service stays inactive until the unit before it has started.
+    c.install_unit(f'ExecStart=sleep infinity\nExecStartPre=sh -c "{WHILE_BUSY}"', name='first')
+    c.run('n1', 'systemctl start first; touch /run/busy')
+    c.write('n1', '/etc/systemd/system/first.service.d/order.conf', '[Unit]\nBefore=app.service\n')
+    restart = 'os.system("systemctl daemon-reload; systemctl restart first app")'
+    apt = c.terminal('n1', f"python3 -c 'import fcntl, os; {LOCK}; {restart}'")
+    c.expect_down_for_upgrade()
+    c.run('n1', 'sleep 4; systemctl list-jobs | grep app.service')
+    c.end_installation(apt)
+    assert not RECOVERIES & set(c.history())
+
+
+@pytest.mark.slow
+def test_service_that_ends_during_its_own_upgrade_waits(c):
+    """A start could run a mixture of old and new files."""
+    for node in 'n1', 'n2':
+        c.run(node, PACKAGE.replace('systemctl stop app', 'true'))
+    c.add_service()
+    for signal in 'KILL', 'TERM':
+        dpkg = c.terminal('n1', 'touch /run/busy; dpkg --install app.deb')
+        dpkg.expect('Setting up app')
+        c.run('n1', f'systemctl kill --signal {signal} app')
+        c.expect_down_for_upgrade()
+        c.run('n1', 'sleep 2')
+        c.end_installation(dpkg)
+    assert not RECOVERIES & set(c.history())
+
+
+@pytest.mark.slow
+def test_stop_by_an_administrator_while_apt_runs(c):
+    c.install_unit(f'ExecStart={SERVER} 8080')
+    c.add_service()
+    apt = c.terminal('n1', f"python3 -c 'import fcntl; {LOCK}; input(\"downloading\")'")
+    apt.expect('downloading')
+    c.run('n1', 'systemctl stop app')
+    c.expect_answer(ADDRESS, 'n1')
+    apt.child.sendline()
+    apt.finish()
+
+    # systemd does not say who has asked for a stop, so it could have been the package's script.
+    dpkg = c.begin_installation(WHILE_BUSY)
+    c.run('n1', 'systemctl stop app')
+    c.expect_down_for_upgrade()
+    c.end_installation(dpkg)
+
+
+@pytest.mark.slow
+def test_only_a_restart_is_excused_while_rpm_runs(c):
+    """The node has RHEL's release file and lock file, but the test plays the part of RPM."""
+    c.install_unit(f'ExecStart={SERVER} 8080\nExecStopPost=sleep 4')
+    c.add_service()
+    c.change_config('s/interval = "5s"/interval = "1s"/')
+    c.run(
+        'n1',
+        'mkdir -p /var/lib/rpm; touch /etc/redhat-release /var/lib/rpm/.rpm.lock\n'
+        'rm /usr/bin/dpkg-query; holdfastd --hand-over',
+    )
+    c.wait_healthy()
+    lock = LOCK.replace('dpkg/lock-frontend', 'rpm/.rpm.lock')
+    rpm = c.terminal('n1', f"python3 -c 'import fcntl; {lock}; input(\"locked\")'")
+    rpm.expect('locked')
+    c.run('n1', 'systemctl try-restart app')
+    c.expect_answer(ADDRESS, 'n1')
+    assert 'upgrade-wait' in c.history() and not RECOVERIES & set(c.history())
+    c.run('n1', 'systemctl kill app')
+    c.expect_event('resource-lost')
+    c.expect_answer(ADDRESS, 'n1')
 
 
 @pytest.mark.slow
