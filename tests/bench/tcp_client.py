@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Usage: tcp_client.py ADDRESS PORT REQUEST_IN_HEX
+"""Usage: tcp_client.py ADDRESS PORT REQUEST_IN_HEX ANSWER_IN_HEX
 
 Sends the request on a new connection every 50 ms, and logs each answer for `Watch` in
-tests/e2e/lib.py.
+tests/e2e/lib.py. A reply counts only if it contains ANSWER, which may be empty.
 """
 import asyncio
 import contextlib
@@ -13,14 +13,18 @@ PERIOD_S = 0.05
 REQUEST_TIMEOUT_S = 0.5
 
 
-async def ask(address, port, request):
+async def ask(address, port, request, answer):
     with contextlib.suppress(OSError):
         async with asyncio.timeout(REQUEST_TIMEOUT_S):
             reader, writer = await asyncio.open_connection(address, int(port))
             with contextlib.closing(writer):
                 writer.write(bytes.fromhex(request))
-                if await reader.read(4096):
-                    print(time.monotonic_ns() // 1000, 'server', flush=True)
+                reply = b''
+                while data := await reader.read(4096):
+                    reply += data
+                    if bytes.fromhex(answer) in reply:
+                        print(time.monotonic_ns() // 1000, 'server', flush=True)
+                        return
 
 
 async def main():

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Two nodes and a witness on one network, for the benchmarks `service` and `disturbances`."""
+"""Two nodes and a witness on one network, for the benchmarks `service` and `disturbances`. A
+subclass can leave out the witness through `members`.
+"""
 from lib import check
 from machines import RebootingMachines
 
@@ -61,13 +63,17 @@ class Trio(RebootingMachines):
         for terminal in [self.terminal(node, script) for node in nodes]:
             check(terminal.finish() == 0, terminal.output)
 
-    def set_up_holdfast(self):
-        setup = self.terminal('n1', 'holdfast setup --cluster front --nodes 3 --ip none --yes')
+    def join_options(self, node):
+        return '--witness' if node == WITNESS else ''
+
+    def set_up_holdfast(self, options=''):
+        command = f'holdfast setup --cluster front --nodes {len(self.members)} --ip none --yes'
+        setup = self.terminal('n1', f'{command} {options}')
         terminals = [setup]
         for node in self.members[1:]:
             code = setup.expect(r'code: (\S+)\s')[1]
-            role = '--witness' if node == WITNESS else ''
-            terminals.append(self.terminal(node, f'holdfast join 10.0.0.1 --yes {role}'))
+            join = f'holdfast join 10.0.0.1 --yes {self.join_options(node)}'
+            terminals.append(self.terminal(node, join))
             terminals[-1].expect('(?i)code.*: ')
             terminals[-1].child.sendline(code)
         for terminal in terminals:
