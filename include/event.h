@@ -117,6 +117,7 @@ enum event_id {
 	EVENT_PROBES_UNANSWERED = 321,
 	EVENT_LEASE_STARVED = 330, /* Grants arrive too late to sustain a lease (L21). */
 	EVENT_LEASE_STARVED_END = 331,
+	EVENT_LEASE_UNSTABLE = 332, /* The lease is repeatedly lost for a short time (L22). */
 	/* 35x: fencing (docs/design/fencing.md) */
 	EVENT_FENCE_REQUESTED = 350, /* A node was chosen to carry out the fencing. */
 	EVENT_FENCE_DELAYED = 351,

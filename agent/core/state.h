@@ -1018,6 +1018,10 @@ struct core_lease_state {
 	bool by_even_split;
 	/* Grants for timestamps up to this time are ignored (L7). */
 	ha_time grants_after;
+	/* The short losses of the lease since `losses_since`, and the longest of them (L22). */
+	uint32_t short_losses;
+	ha_time losses_since;
+	uint64_t longest_loss_us;
 	/*
 	 * A counter that is incremented whenever the lease is acquired or lost, and thus identifies
 	 * the current lease. The counter is an even number while the lease is valid, and odd at all

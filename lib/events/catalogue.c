@@ -280,6 +280,11 @@ static const struct event_info catalogue[] = {
 	 "Check whether its network link is saturated"},
 	{EVENT_LEASE_STARVED_END, EVENT_NOTICE, "lease-starved-end", {NULL},
 	 "the heartbeats of {origin} are no longer delayed{text}. It can run groups again"},
+	{EVENT_LEASE_UNSTABLE, EVENT_WARNING, "lease-unstable",
+	 {"number of losses", "longest loss", "detection_time that would have prevented them"},
+	 "{origin} has briefly lost quorum {0} times in ten minutes, for up to {1time}{text}. Its "
+	 "host or its network may be overloaded. To tolerate that, raise detection_time to "
+	 "{2time}"},
 	/* ---- fencing and the watchdog (docs/design/fencing.md) ---- */
 	{EVENT_FENCE_REQUESTED, EVENT_WARNING, "fence-requested",
 	 {"node that fences", "reason: 0 group failover, 1 even split",

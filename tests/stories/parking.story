@@ -125,6 +125,13 @@ story an owner that returns a little later than the others keeps its group (L34)
 story without failover_delay, the failover is as fast as without parking
 	a parkable group; start; n0 loses power; within 60ms g0 on n1; no event FAILOVER_DELAYED
 
+story repeated short losses of the lease are reported with the timer that would end them (L22)
+	a parkable group with failover_delay_us=30s; start
+	for time in 20s 100ms 1500ms: isolate n0; wait $time; reconnect n0; wait 1s
+	no event LEASE_UNSTABLE
+	for time in 100ms 100ms: isolate n0; wait $time; reconnect n0; wait 1s
+	event LEASE_UNSTABLE once; last LEASE_UNSTABLE has arg[2] 2s
+
 story an owner that is absent for less than failover_delay keeps its group, also repeatedly
 	a parkable group with failover_delay_us=1s; start
 	for time in 100ms 300ms 1s 1s

@@ -5,6 +5,11 @@
  */
 #include "agent/core/state.h"
 
+/* This many losses of the lease within the window are reported, unless they were long (L22). */
+#define UNSTABLE_LOSSES	   3
+#define UNSTABLE_WINDOW_US (600 * USEC_PER_SEC)
+#define SHORT_LOSS_MAX_US  (10 * USEC_PER_SEC)
+
 /*
  * Discards the installed view and the accepted one. The promise to accept no older epoch remains in
  * force (V6).
@@ -288,6 +293,32 @@ void lease_check_for_exclusion(struct core *c, uint8_t node, const struct heartb
 }
 
 /*
+ * Reports repeated short losses of the lease. The load of each recovery can cause the next loss, so
+ * the event names the timer that would end them (L22).
+ */
+static void count_short_loss(struct core *c)
+{
+	struct core_lease_state *l = &c->lease;
+	uint64_t loss_us = ha_time_since(c->now, l->grants_after);
+
+	if (l->number <= 1 || loss_us > SHORT_LOSS_MAX_US)
+		return;
+	if (!l->short_losses || ha_time_since(c->now, l->losses_since) >= UNSTABLE_WINDOW_US) {
+		l->losses_since = c->now;
+		l->short_losses = 0;
+		l->longest_loss_us = 0;
+	}
+	if (loss_us > l->longest_loss_us)
+		l->longest_loss_us = loss_us;
+	if (++l->short_losses != UNSTABLE_LOSSES)
+		return;
+	uint64_t needed_s = (c->cfg.lease_us + l->longest_loss_us) / USEC_PER_SEC + 1;
+
+	core_log(c, EVENT_LEASE_UNSTABLE, c->self, l->short_losses, l->longest_loss_us,
+		 needed_s * USEC_PER_SEC);
+}
+
+/*
  * Acquires a lease, or carries a valid lease over to the epoch of the installed view. Only grants
  * from nodes that have accepted that view count (L8).
  */
@@ -313,6 +344,7 @@ static void try_acquire_lease(struct core *c)
 	c->lease.until = ha_time_max(c->lease.until, until);
 	if (c->lease.valid)
 		return;
+	count_short_loss(c);
 	c->lease.valid = true;
 	c->lease.number++;
 	/*
