@@ -62,6 +62,8 @@ void parking_on_lease_end(struct core *c);
 enum park_end parking_reason_to_stop(const struct core *c, uint16_t group);
 /* Call this whenever the group's state or its record may have changed (L36). */
 void parking_track_stop(struct core *c, uint16_t group);
+/* Whether the record still assigns an instance whose stop has outlasted a lease (L36). */
+bool parking_awaits_new_assignment(const struct core *c, uint16_t group);
 /* Whether every local group is OFFLINE, or confirmed by the installed view (L33, L36). */
 bool parking_allows_new_lease(const struct core *c);
 void parking_on_lease_start(struct core *c);

@@ -244,7 +244,7 @@ bool owner_wait_delays_recommit(const struct core *c);
 /* Whether the group's owner has parked the group, or is absent and may have done so. */
 bool owner_wait_applies(const struct core *c, uint16_t group);
 /* If owner_wait_applies(), returns until when the group stays assigned to its owner (L34). */
-ha_time owner_wait_deadline(const struct core *c, uint16_t group);
+ha_time owner_wait_deadline(struct core *c, uint16_t group);
 /* Returns the absent owners that are not fenced yet, and sets a timer for the end of that (L34). */
 node_mask owner_wait_spared_nodes(struct core *c);
 

@@ -430,6 +430,7 @@ struct group {
 	ha_time parked_until;
 	/* The instance is parked, or is stopping only because a lease has ended (L33, L36). */
 	bool outlasts_lease;
+	bool spent;	      /* Such a stop has used up the assignment (L36). */
 	bool was_parked;      /* The group is parked, or has been stopping since it was. */
 	bool parked_in_start; /* The group was STARTING when it was last parked. */
 	bool unfiltered;      /* as of the last CORE_EVENT_PREREQ */

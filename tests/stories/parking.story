@@ -320,3 +320,24 @@ story a group that has stopped in an outage of all nodes starts again in place (
 	a parkable group with park_timeout_us=0; start
 	n0 loses power; within 100ms g0 on n1; reconnect n0; boot n0; wait 1s
 	the network fails for 1s; restore all; within 200ms g0 on n1
+
+story the start after a stop that has outlasted the lease waits for other groups (G13, L36)
+	a watched group; a second group with start_after=[g0] start_wait_us=1min
+	start with slow stops; set slow[n0]={r1,r2}; the network fails for 1s
+	restore all; within 200ms n0 is leased; wait 100ms; clear starts
+	r2 succeeds on n0; during 1s starts = 0
+	r1 succeeds on n0; within 100ms g1 on n0; g0 on n0
+
+story a stop that outlasts the lease is not followed by a start in maintenance mode (L36, O1)
+	for owner in n0 n1
+		a watched group; start; wait 6s; n0 requests GROUP_MOVE of g0 to $owner; g0 on $owner
+		n1 requests CLUSTER_SUSPEND -> ACCEPTED; set slow[$owner]={r1}; clear starts
+		the network fails for 1s; restore all; within 200ms $owner is leased; wait 100ms
+		r1 succeeds on $owner; during 1s starts = 0
+		n1 requests CLUSTER_RESUME -> ACCEPTED; g0 on $owner
+
+story a stop that outlasts the lease and fails is not followed by a start (G15, L36)
+	a watched group; give r1 reset_if_blocking=yes; start with slow stops; clear starts
+	the network fails for 1s; restore all; within 200ms n0 is leased; wait 100ms
+	set stuck[n0]={r1}; clear slow; r1 fails on n0; during 1s starts = 0
+	within 1min event FINAL_ACTION

@@ -384,7 +384,8 @@ static void update_group_goal(struct core *c, uint16_t group)
 	} else if (!g->run && !g->urgent && has_lost_right_to_run(c, group)) {
 		make_stop_urgent(c, g); /* The lease has ended during a graceful stop. */
 	} else if (!g->run && g->state != GROUP_UNKNOWN && !g->outlasts_lease &&
-		   may_start_group(c, group) && !unmanaged_blocks_start(c, group)) {
+		   !parking_awaits_new_assignment(c, group) && may_start_group(c, group) &&
+		   !unmanaged_blocks_start(c, group)) {
 		set_group_goal(c, group, true);
 	}
 	log_maintenance_change(c, group);

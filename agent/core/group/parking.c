@@ -115,10 +115,22 @@ void parking_track_stop(struct core *c, uint16_t group)
 {
 	struct group *g = &c->groups.entries[group];
 
+	g->spent = !g->run && (g->spent || g->outlasts_lease) &&
+		   c->desired.groups[group].owner == c->self;
 	if (g->run)
 		return;
 	g->outlasts_lease &= g->state == GROUP_STOPPING && !reason_to_give_up(c, group);
 	g->was_parked &= g->state == GROUP_STOPPING;
+}
+
+/* Only the coordinator knows whether the group may start again, so it must reassign it (L36). */
+bool parking_awaits_new_assignment(const struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+
+	return g->spent && !g->outlasts_lease && c->lease.valid &&
+	       parking_may_outlast_lease(c, group) && !arbiter_in_single_node_view(c) &&
+	       c->peers[local_hb(c)->installed.coordinator].header.knows_continuity;
 }
 
 static bool may_continue_with_lease(const struct core *c, uint16_t group)
@@ -221,5 +233,7 @@ uint8_t parking_reported_state(const struct core *c, uint16_t group)
 
 	if (has_released_group(c, group))
 		return GROUP_OFFLINE;
-	return g->outlasts_lease && !c->lease.valid ? (uint8_t)GROUP_PARKED : g->state;
+	if ((g->outlasts_lease && !c->lease.valid) || parking_awaits_new_assignment(c, group))
+		return GROUP_PARKED;
+	return g->state;
 }

@@ -168,7 +168,15 @@ static uint64_t extend_to_margin(const struct core *c, uint16_t group, uint64_t 
 	return c->cfg.lease_margin_us;
 }
 
-ha_time owner_wait_deadline(const struct core *c, uint16_t group)
+/* A member that reports PARKED although it has a lease has no instance left to resume (L36). */
+static bool has_returned_assignment(struct core *c, uint16_t group, uint8_t owner)
+{
+	if (is_self(c, owner))
+		return parking_awaits_new_assignment(c, group);
+	return c->peers[owner].header.lease_epoch && records_peer_is_complete(c, owner);
+}
+
+ha_time owner_wait_deadline(struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
 	uint8_t owner = record->owner;
@@ -184,6 +192,8 @@ ha_time owner_wait_deadline(const struct core *c, uint16_t group)
 		return absent_owner_deadline(c, group, extend_to_margin(c, group, limit_us));
 	if (!node_has_accepted_view(c, owner))
 		return HA_TIME_NEVER; /* The next view decides. */
+	if (has_returned_assignment(c, group, owner))
+		return HA_TIME_ZERO;
 	/* The owner gets no lease until the groups that it has lost have stopped (L8). */
 	return ha_time_add(c->membership.installed_at, c->cfg.stall_timeout_us + limit_us);
 }
