@@ -405,7 +405,8 @@ enum park_end {
 	PARK_END_RESOURCE,  /* A resource is to be stopped, or is not under control. */
 	PARK_END_UNFILTERED,
 	PARK_END_CONFIG,
-	PARK_END_DATA, /* A replica of the group may no longer be the current one. */
+	PARK_END_DATA,	    /* A replica of the group may no longer be the current one. */
+	PARK_END_COLOCATED, /* Its suspended writes may hold up the stop of another group. */
 };
 
 /*

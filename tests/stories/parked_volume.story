@@ -56,3 +56,11 @@ story the instance does not resume before the volume's record of the new view ha
 	started; request GROUP_MOVE of g0 to n1 -> ACCEPTED; wait 500ms; g0 is online on n1
 	isolate all; wait 1s; restore all; call drbd_run_losing_rows 300ms {n0,n2} {n1}
 	no event GROUP_UNPARKED; wait 500ms; g0 is online on n1
+
+story suspended writes do not hold up the stop of a group that may use the volume (L38, W2)
+	a volume on 3 nodes with 1 witness; give g0 park_timeout_us=10s
+	add group g1 like g0 with park_timeout_us=0 needs_watchdog=yes
+	give g1 start_after=[g0] start_same_node=yes start_wait_us=1min
+	add resource r2 like r1 with group=g1 n_deps=0 stop_timeout_us=1min
+	boot with kernels and a stall timeout of 1s; wait 3s; g1 is online on n0
+	set slow[n0]={r1,r2}; all lose the network; wait 1s; n0.v0.discards_writes

@@ -354,6 +354,7 @@ static void stop_parked_group_if_needed(struct core *c, uint16_t group)
 		[PARK_END_UNFILTERED] = "the kernel does not block all its traffic",
 		[PARK_END_CONFIG] = "the configuration has changed",
 		[PARK_END_DATA] = "its replica may no longer be the current one",
+		[PARK_END_COLOCATED] = "its suspended writes may hold up the stop of another group",
 	};
 	enum park_end reason = parking_reason_to_stop(c, group);
 

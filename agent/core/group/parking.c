@@ -69,6 +69,24 @@ static bool is_record_of_installed_view(const struct core *c, uint16_t group)
 	       c->desired.groups[group].version.epoch == local_hb(c)->installed.epoch;
 }
 
+static bool is_contained(const struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+
+	return group_is_parked(g) || (g->was_parked && is_filtered(c, group));
+}
+
+/* A colocated group may use the volume. Its stop would then hang until the watchdog fires (L38). */
+static bool holds_up_colocated_stop(const struct core *c, uint16_t group)
+{
+	if (local_hb(c)->installed.epoch || !replicas_writes_are_suspended(c, group))
+		return false;
+	colocation_for_each (g, c, group)
+		if (c->groups.entries[g].state != GROUP_OFFLINE && !is_contained(c, g))
+			return true;
+	return false;
+}
+
 enum park_end parking_reason_to_stop(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
@@ -85,6 +103,8 @@ enum park_end parking_reason_to_stop(const struct core *c, uint16_t group)
 	if (is_record_of_installed_view(c, group) &&
 	    replicas_check_assignment(c, group) == REPLICAS_LOST)
 		return PARK_END_DATA;
+	if (holds_up_colocated_stop(c, group))
+		return PARK_END_COLOCATED;
 	/* A stop would discard the suspended writes (U7). */
 	if (!group_is_parked(g) || replicas_writes_are_suspended(c, group))
 		return PARK_END_NONE;
@@ -179,13 +199,6 @@ void parking_on_lease_start(struct core *c)
 		else if (g->outlasts_lease)
 			g->urgent = false; /* No other node waits for this stop any longer. */
 	}
-}
-
-static bool is_contained(const struct core *c, uint16_t group)
-{
-	const struct group *g = &c->groups.entries[group];
-
-	return group_is_parked(g) || (g->was_parked && is_filtered(c, group));
 }
 
 bool parking_all_offline_or_contained(const struct core *c)
