@@ -341,3 +341,8 @@ story a stop that outlasts the lease and fails is not followed by a start (G15, 
 	the network fails for 1s; restore all; within 200ms n0 is leased; wait 100ms
 	set stuck[n0]={r1}; clear slow; r1 fails on n0; during 1s starts = 0
 	within 1min event FINAL_ACTION
+
+story a group that restarts in place does not fail back from the node that it was moved to (G9, L37)
+	a parkable group with park_timeout_us=0 failback=yes; start
+	n0 requests GROUP_MOVE of g0 to n1 -> ACCEPTED; wait 1s; g0 on n1; clear starts
+	the network fails for 1s; restore all; wait 5s; starts = 2

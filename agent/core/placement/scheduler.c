@@ -314,8 +314,10 @@ static void recommit_group_record(struct core *c, uint16_t group)
 		owner = record->owner;
 	else if (s.active && (record->owner != NODE_NONE || c->cfg.arbiter))
 		owner = (uint8_t)node_mask_first(s.active);
-	bool restarts =
-		cause == CAUSE_NONE && record->version.epoch >= c->placement.cold_start_epoch;
+	/* A restart ends the effect of a move, so the group would restart again to fail back. */
+	bool fails_back = c->cfg.groups[group].failback && record->target == last_owner;
+	bool restarts = cause == CAUSE_NONE && !fails_back &&
+			record->version.epoch >= c->placement.cold_start_epoch;
 
 	if (owner != NODE_NONE)
 		cause = record->owner == owner ? record->cause : (uint8_t)CAUSE_CONFLICT;
