@@ -51,9 +51,10 @@ struct postgres_directive {
 	/* All other replicas, sorted by node ID. */
 	struct postgres_peer peers[POSTGRES_PEERS_MAX];
 	uint8_t n_peers;
-	bool stays_online;    /* The group should run, so another primary will follow a demotion. */
-	bool strict;	      /* Commits always need a standby. */
-	bool in_maintenance;  /* Maintenance mode applies, so a stalled server is not killed. */
+	bool stays_online;   /* The group should run, so another primary will follow a demotion. */
+	bool strict;	     /* Commits always need a standby. */
+	bool in_maintenance; /* Maintenance mode applies, so a stalled server is not killed. */
+	bool parked; /* The lease filter blocks the server, so no standby can stream (L41). */
 	char peer[NAME_SIZE]; /* the peer to follow, if `follow` is set; otherwise any peer */
 	/* The addresses of the peer, best first, and of this node. Unused entries are "". */
 	char peer_addresses[LINKS_MAX][INET6_ADDRSTRLEN],

@@ -9,6 +9,7 @@
  *      no member in the record has them all.
  * U30  A promoted replica has reached the acknowledged position that its node remembers.
  * U33  In strict mode, every acknowledged commit was stored by a standby.
+ * L41  A parked primary does not give up a standby because of its silence.
  */
 #include "tests/sim/world.h"
 
@@ -91,10 +92,18 @@ static ha_time get_supervisor_time(const struct world *w)
 	return (ha_time){1 + w->now * USEC_PER_SEC / w->s->config.timeout_us};
 }
 
+/* The lease filter of a primary also blocks its replication (L40). */
+static bool is_filtered(const struct world *w, const struct node *n)
+{
+	uint16_t group = w->s->config.resources[w->s->config.volumes[0].resource].group;
+
+	return w->s->config.groups[group].park_timeout_us && !node_has_valid_lease(w, n);
+}
+
 static bool can_stream(const struct world *w, unsigned int from, unsigned int to)
 {
 	return w->volumes.database.server[from].primary && !w->node[from].paused &&
-	       !w->volumes.cut &&
+	       !w->volumes.cut && !is_filtered(w, &w->node[from]) &&
 	       !(w->s->replicas_share_link && (w->net.cut[from][to][0] || w->net.cut[to][from][0]));
 }
 
@@ -125,6 +134,7 @@ static void step_primary(struct world *w, const struct node *n)
 	struct primary_input input = {.probed_at = get_supervisor_time(w),
 				      .local_lsn = get_position(d, s->wal).lsn,
 				      .strict = w->s->config.volumes[0].strict,
+				      .parked = s->parked,
 				      .members = convert_set(w, n->id, s->members, false),
 				      .unusable = convert_set(w, n->id, s->unusable, false),
 				      .timeout_us = 3 * USEC_PER_SEC};
@@ -140,7 +150,12 @@ static void step_primary(struct world *w, const struct node *n)
 		primary_set_recorded(&s->state);
 	if (primary_needs_sync_confirmation(&s->state))
 		primary_set_sync_confirmed(&s->state, input.probed_at);
+	unsigned int kept = s->state.alive & input.members & ~input.unusable;
+
 	primary_update_sync_state(&s->state, &input);
+	if (s->parked && kept & ~s->state.alive)
+		world_report_violation(w, "L41", "n%u gives up a standby while it is parked",
+				       n->id);
 	acknowledge_commits(w, n, &input);
 	s->wal.length += !w->faults_over && chance(w, 300);
 }
@@ -256,6 +271,8 @@ static void fetch_directive(const struct world *w, const struct node *n, struct 
 	core_get_volume_info(n->core, 0, &info);
 	core_get_self_info(n->core, (ha_time){node_local_time(n, w->now)}, &self);
 	s->directive = info.directive;
+	s->parked = core_group_is_parked(n->core,
+					 n->config.resources[n->config.volumes[0].resource].group);
 	s->members = self.view.epoch ? self.view.members : get_replica_nodes(w);
 	s->stale = self.view.epoch && info.desired.version.epoch == self.view.epoch &&
 		   !node_mask_has(info.desired.up_to_date, n->id);
@@ -361,10 +378,15 @@ bool sim_database_may_be_blocked(const struct world *w, node_mask present)
 	core_get_volume_info(w->node[id].core, 0, &info);
 	if (info.maybe_stale || (info.desired.up_to_date & ~present))
 		return true;
-	node_mask_for_each (n, info.desired.up_to_date)
-		if (!log_position_before(get_position(d, d->server[n].wal),
-					 info.desired.acknowledged))
+	node_mask_for_each (n, info.desired.up_to_date) {
+		/* A newer timeline may have begun before the acknowledged position (U29). */
+		struct log_history history = get_history(d, d->server[n].wal);
+		struct log_position position = log_position_in_history(
+			get_position(d, d->server[n].wal), &history, info.desired.acknowledged);
+
+		if (!log_position_before(position, info.desired.acknowledged))
 			return false;
+	}
 	return d->damaged;
 }
 

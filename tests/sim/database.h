@@ -41,7 +41,7 @@ struct sim_server {
 	 */
 	struct replica_directive directive;
 	node_mask members, in_record, unusable;
-	bool stale;
+	bool stale, parked;
 	bool may_promote; /* The server has not restarted since the core began its promotion. */
 	/* The promotion was forced, or the faults exceed what the documentation guarantees. */
 	bool may_lose_commits;

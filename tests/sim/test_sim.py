@@ -42,6 +42,8 @@ CAMPAIGNS = {
     'parking-volumes': Campaign('--parking --volumes', 'PARKING_RUNS', 2000, 20, 500),
     'parking-two': Campaign('--parking --two', 'PARKING_RUNS', 2000, 40, 1000),
     'parking-disk': Campaign('--parking --disk', 'PARKING_RUNS', 2000, 40, 1000),
+    'parking-databases': Campaign('--parking --databases', 'DATABASE_RUNS', 1000, 10, 500),
+    'parking-clones': Campaign('--parking --clones', 'CLONE_RUNS', 1000, 10, 500),
     'far-witness': Campaign('--far-witness', 'WITNESS_RUNS', 1000, 20, 500),
     'far-parking': Campaign('--far-witness --parking --kernel', 'WITNESS_RUNS', 1000, 10, 500),
     'clones': Campaign('--clones', 'CLONE_RUNS', 1000, 40, 1000),

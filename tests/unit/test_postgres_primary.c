@@ -256,3 +256,26 @@ TEST(position_inside_a_record_is_not_remembered)
 	observe(&p, 200, 9000, 8192);
 	assert_int_equal(p.acknowledged_lsn, 8000);
 }
+
+TEST(parked_primary_keeps_its_standby)
+{
+	struct primary_input in = {.local_lsn = 11,
+				   .standby_lsn = {10},
+				   .members = 1,
+				   .parked = true,
+				   .timeout_us = 3 * USEC_PER_SEC};
+	struct primary_state p;
+
+	primary_init(&p, 1, 1, HA_TIME_ZERO);
+	observe(&p, 100, 10, 10);
+	primary_set_recorded(&p);
+	for (unsigned int ms = 200; ms <= 30000; ms += 100) {
+		in.probed_at = (ha_time){ms * USEC_PER_MSEC};
+		in.standby_lsn[0] = ms < 10000 ? 10 : 0;
+		primary_update_sync_state(&p, &in);
+	}
+	observe(&p, 30900, 11, 0);
+	assert_int_equal(p.in_sync, 1);
+	observe(&p, 31100, 11, 0); /* The standby has had one second to return. */
+	assert_true(!p.in_sync && primary_is_frozen(&p));
+}

@@ -399,7 +399,9 @@ enum replicas_assignment replicas_check_assignment(const struct core *c, uint16_
 bool replicas_writes_are_suspended(const struct core *c, uint16_t group)
 {
 	for (unsigned int v = 0; v < c->cfg.n_volumes; v++)
-		if (is_in_local_use_by(c, v, group) && c->replicas.entries[v].report.frozen)
+		/* The waiting commits of a database are in its WAL, so a stop discards none. */
+		if (is_in_local_use_by(c, v, group) && c->replicas.entries[v].report.frozen &&
+		    !get_volume_config(c, v)->database)
 			return true;
 	return false;
 }

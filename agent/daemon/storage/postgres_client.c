@@ -25,7 +25,7 @@ struct directive_state {
 	node_mask members, in_record, unusable, out_of_service, successors;
 	uint8_t peer;
 	uint8_t working_links; /* the working links to `peer`, one bit per link */
-	bool follow, stale, maybe_stale, recorded, stays_online, in_maintenance;
+	bool follow, stale, maybe_stale, recorded, stays_online, in_maintenance, parked;
 };
 
 struct pg_replica {
@@ -290,6 +290,8 @@ static struct directive_state compute_directive_state(const struct pg_replica *r
 			    &group);
 	state.stays_online = group.desired.target_state == TARGET_ONLINE;
 	state.in_maintenance = group.in_maintenance || node.maintenance;
+	state.parked =
+		core_group_is_parked(ctx->core, ctx->config->resources[database->resource].group);
 	state.successors = group.successors & peers;
 	state.number = info.directive.number;
 	state.peer = node_mask_has(peers, info.desired.last_owner)
@@ -372,6 +374,7 @@ static void send_directive(struct pg_replica *replica, const struct database_con
 		.follow = state->follow,
 		.stays_online = state->stays_online,
 		.in_maintenance = state->in_maintenance,
+		.parked = state->parked,
 		.stale = state->stale,
 		.chosen = state->chosen,
 		.newest_unknown = state->maybe_stale,

@@ -405,6 +405,7 @@ static void update_commit_rule(struct supervisor *sup)
 				      .local_lsn = probe->local_lsn,
 				      .overridden = probe->overridden || !probe->durable,
 				      .strict = sup->directive.strict,
+				      .parked = sup->directive.parked,
 				      .members = get_member_peers(&sup->directive),
 				      .timeout_us = sup->directive.timeout_ms * USEC_PER_MSEC};
 
