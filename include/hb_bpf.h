@@ -247,6 +247,8 @@ _must_check_ int hb_bpf_pin_unit_filter(struct hb_bpf *kernel, const char *path,
  * -errno.
  */
 _must_check_ int hb_bpf_attach_unit_filter(const char *path, int cgroup_fd);
+/* Undoes that, whichever daemon has attached the filter. Returns 0 or -errno. */
+_must_check_ int hb_bpf_detach_unit_filter(int cgroup_fd);
 /*
  * Attaches the filter that is pinned at `path` to the outgoing traffic of a cgroup through a link,
  * which no other program can detach. The link is pinned at `name`, and replaces an earlier one

@@ -312,6 +312,7 @@ struct resource_context {
 	const char *(*confine)(const char *filter);
 	int (*check_isolation)(int argc, char **argv);
 	int (*resume_connections)(int argc, char **argv);
+	int (*filter_instance)(int argc, char **argv);
 	/*
 	 * Called after a local network change. `addresses` is true if IP addresses have changed,
 	 * and false if only interfaces have.
@@ -380,6 +381,8 @@ uint64_t resources_instance_timeout_us(const struct resource_command *cmd);
 const char *resources_clone_storage_warning(const struct resources *resources, uint16_t index);
 /* Whether the local instance of a clone has stopped answering its checks (G89). */
 bool resources_clone_is_silent(const struct resources *resources, uint16_t index);
+/* Whether the local instance is promoted, and known to be blocked without a lease (L40). */
+bool resources_clone_is_filtered(const struct resources *resources, uint16_t index);
 /* Whether any clone instance may be running on this node. */
 bool resources_have_active_clones(const struct resources *resources);
 /*

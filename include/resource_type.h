@@ -129,6 +129,13 @@ static inline bool resource_is_plain_clone(const struct resource_config *resourc
 	       !(resource->type->is_promotable && resource->type->is_promotable(resource));
 }
 
+/* Returns whether the resource is a clone that the lease filter contains while promoted (L40). */
+static inline bool resource_is_filtered_while_promoted(const struct resource_config *resource)
+{
+	return resource->everywhere && resource->type && !resource_is_plain_clone(resource) &&
+	       resource->type->is_contained && resource->type->is_contained(resource);
+}
+
 static inline bool resource_has_probe(const struct resource_config *resource)
 {
 	return resource->type->has_probe &&

@@ -26,6 +26,7 @@ struct creation {
 	/* Per node: the result of the preflight check, and the state saved for a rollback. */
 	json_t *checked[NODES_MAX], *saved[NODES_MAX];
 	const char *old_config, *new_config;
+	const char *parking_obstacle; /* why the group cannot be parked; "" if it can */
 	bool primary_moved;
 };
 
@@ -107,8 +108,13 @@ static void read_options(struct creation *c, const struct cli_args *args)
 
 /* ---- The new configuration ---- */
 
-static void print_node_list(const struct postgres_command *command, FILE *out)
+/* There is no failover_delay, because the failover to a synchronous standby loses no commit. */
+static void print_group_settings(const struct creation *c, FILE *out)
 {
+	const struct postgres_command *command = &c->command;
+
+	if (!*c->parking_obstacle)
+		confwrite_print(out, " park_timeout = \"1m\";");
 	for (size_t n = 0; n < command->n_nodes; n++)
 		confwrite_print(out, n ? ", \"%s\"" : " nodes = [ \"%s\"", command->nodes[n]);
 	confwrite_print(out, " ];\n\t  resources = (\n\t\t");
@@ -120,7 +126,7 @@ static void print_groups(const struct creation *c, uint32_t id, FILE *out)
 	unsigned int port = (unsigned int)field_get_int(c->checked[0], "port");
 
 	confwrite_print(out, "{ name = \"%s\";", name);
-	print_node_list(&c->command, out);
+	print_group_settings(c, out);
 	confwrite_print(out, "{ type = \"postgres\"; name = \"%s\"; data_directory = \"%s\";", name,
 			field_get_string(c->checked[0], "data_directory"));
 	if (*file)
@@ -139,12 +145,12 @@ static void print_groups(const struct creation *c, uint32_t id, FILE *out)
 	if (!c->read_address)
 		return;
 	confwrite_print(out, ",\n\t{ name = \"%s-ro\"; standby_of = \"%s\";", name, name);
-	print_node_list(&c->command, out);
+	print_group_settings(c, out);
 	confwrite_print(out, "{ type = \"fip\"; name = \"%s-ro-ip\"; address = \"%s\"; } ); }",
 			name, c->read_address);
 }
 
-static void build_new_config(struct creation *c)
+static const json_t *add_groups(const struct creation *c)
 {
 	struct cli trying = cli_copy_nonfatal(c->command.cli);
 	_cleanup_free_ char *groups = NULL;
@@ -157,9 +163,21 @@ static void build_new_config(struct creation *c)
 	if (!out || fclose(out) != 0)
 		cli_fail_exit(c->command.cli, CLI_FAILED, "OutOfMemory", "out of memory");
 	trying.json = false;
+	return config_edit_with_tool(&trying, "group", "group", groups);
+}
+
+static void build_new_config(struct creation *c)
+{
+	const json_t *reply;
+
 	c->old_config = config_fetch_text(c->command.cli);
-	c->new_config =
-		field_get_string(config_edit_with_tool(&trying, "group", "group", groups), "text");
+	c->parking_obstacle = "";
+	reply = add_groups(c);
+	c->parking_obstacle =
+		field_get_string(json_object_get(reply, "parking_obstacles"), c->command.name);
+	if (*c->parking_obstacle) /* park_timeout would only cause a warning. */
+		reply = add_groups(c);
+	c->new_config = field_get_string(reply, "text");
 	if (!*c->new_config)
 		postgres_add_problem(&c->command, "the cluster configuration would be invalid");
 }
@@ -233,6 +251,9 @@ static void print_plan(const struct creation *c, FILE *out)
 				  "backup");
 	text_printf(out, "Holdfast will then manage these servers, and they will listen on all "
 			 "addresses.\n");
+	if (*c->parking_obstacle)
+		text_printf(out, "A loss of quorum will restart the primary, because %s.\n",
+			    c->parking_obstacle);
 	if (c->strict)
 		text_printf(out,
 			    "In strict mode, commits wait until the first standby is ready.\n");

@@ -200,7 +200,23 @@ static char *set_volume_storage(const char *text, const char *location, json_t *
 
 /* ---- Adding a group ---- */
 
-static char *add_group_to_config(const char *text, const char *group, json_t *,
+/* Adds "parking_obstacles" to the reply: for each group that cannot be parked, the reason. */
+static void add_parking_obstacles(const struct config *config, json_t *reply)
+{
+	json_t *obstacles = check_alloc(json_object());
+	char text[CONFIG_OBSTACLE_SIZE];
+
+	for (uint16_t g = 0; g < config->n_groups; g++) {
+		const char *obstacle = config_find_parking_obstacle(config, g, text);
+
+		if (obstacle)
+			(void)json_object_set_new(obstacles, config->groups[g].name,
+						  json_string(obstacle));
+	}
+	(void)json_object_set_new(reply, "parking_obstacles", obstacles);
+}
+
+static char *add_group_to_config(const char *text, const char *group, json_t *reply,
 				 char errmsg[ERRMSG_SIZE])
 {
 	_cleanup_free_ char *next = check_alloc(config_text_add_entry(text, NULL, "groups", group));
@@ -208,6 +224,7 @@ static char *add_group_to_config(const char *text, const char *group, json_t *,
 
 	if (edit_parse_config(next, &to, errmsg) < 0)
 		return NULL;
+	add_parking_obstacles(to, reply);
 	(void)config_free(to);
 	return TAKE_PTR(next);
 }

@@ -273,6 +273,15 @@ int hb_bpf_attach_unit_filter(const char *path, int cgroup_fd)
 	return 0;
 }
 
+int hb_bpf_detach_unit_filter(int cgroup_fd)
+{
+	if (bpf_prog_detach(cgroup_fd, BPF_CGROUP_INET_INGRESS) < 0 && errno != ENOENT)
+		return -errno;
+	if (bpf_prog_detach(cgroup_fd, BPF_CGROUP_INET_EGRESS) < 0 && errno != ENOENT)
+		return -errno;
+	return 0;
+}
+
 int hb_bpf_link_unit_filter(const char *path, int cgroup_fd, const char *name)
 {
 	_cleanup_close_ int program = bpf_obj_get(path), link = -1;

@@ -294,6 +294,13 @@ bool config_can_park_group(const struct config *config, uint16_t group)
 	return !config_find_parking_obstacle(config, group, text);
 }
 
+bool config_filters_primary(const struct config *config, const struct resource_config *resource)
+{
+	return resource_is_filtered_while_promoted(resource) &&
+	       config->groups[resource->group].park_timeout_us &&
+	       config_can_park_group(config, resource->group);
+}
+
 /* ---- watchdogs ---- */
 
 bool config_waits_for_watchdogs(const struct config *config)

@@ -20,6 +20,7 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/xattr.h>
 
 #define LINE_SIZE (2 * PATH_MAX)
 /*
@@ -27,6 +28,8 @@
  * resources' cgroups, so that the next daemon can find them.
  */
 #define HOME_LINK "cgroups"
+/* The extended attribute of a cgroup that has received the processes of a previous daemon. */
+#define ADOPTED_XATTR "trusted.holdfast.adopted"
 /* The maximum number of processes that are moved to another cgroup in one pass. */
 #define MOVED_MAX 64
 /* How often a fork is repeated if its cgroup has disappeared. */
@@ -321,6 +324,11 @@ bool cgroup_move_process(int home, const char *name, pid_t pid)
 	return fd >= 0 && dprintf(fd, "%d", (int)pid) > 0;
 }
 
+bool cgroup_has_adopted_processes(int cgroup)
+{
+	return fgetxattr(cgroup, ADOPTED_XATTR, NULL, 0) >= 0;
+}
+
 bool cgroup_process_has_left(const char *name, pid_t pid)
 {
 	char path[PATH_MAX];
@@ -565,6 +573,9 @@ static void move_processes_from_old_cgroup(int home, int from, const char *name)
 	pid_t processes[MOVED_MAX];
 	unsigned int moved;
 
+	if (cgroup_list_pids(from, name, processes, 1) &&
+	    fsetxattr(dir_fd, ADOPTED_XATTR, "1", 1, 0) < 0)
+		log_warning("cannot mark the cgroup of %s: %s, ignoring", name, strerror(errno));
 	do {
 		unsigned int n = cgroup_list_pids(from, name, processes, MOVED_MAX);
 

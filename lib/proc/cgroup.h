@@ -87,6 +87,11 @@ uint64_t cgroup_read_cpu_usage_us(int cgroup);
  */
 uint64_t cgroup_read_stall_time_us(int cgroup);
 
+/*
+ * Returns whether cgroup_open_base_dir() has moved processes into this open cgroup. The sockets
+ * that they had opened still belong to the old cgroup.
+ */
+bool cgroup_has_adopted_processes(int cgroup);
 /* Moves a process into the cgroup. Returns false if the kernel refuses. */
 bool cgroup_move_process(int home, const char *name, pid_t pid);
 /*

@@ -173,6 +173,7 @@ static void run_next_instance_steps(struct resources *r, uint16_t index)
 	struct clone_input input;
 	enum clone_step step;
 
+	primary_filter_update(r, index); /* The next step may hide that the promotion has ended. */
 	/* If a probe is in progress, wait for its result first. */
 	while (!(r->runs[index].operation & OPERATION_PROBE)) {
 		r->ctx.instance(index, &input, r->ctx.userdata);
@@ -188,7 +189,9 @@ static void run_next_instance_steps(struct resources *r, uint16_t index)
 			break;
 	}
 	r->ctx.instance(index, &input, r->ctx.userdata);
-	if (input.node_leaving)
+	primary_filter_update(r, index);
+	/* The filter could make the check of a parked instance fail. */
+	if (input.node_leaving || (s->filter.wanted && !input.lease_valid))
 		abort_reconcile(r, index);
 	start_reconcile_if_due(r, index, &input);
 	report_instance_state(r, index);

@@ -187,3 +187,52 @@ int confine_check_main(int argc, char **argv)
 		(void)dprintf(STDERR_FILENO, FOOTPRINT_REASON "%s\n", reason);
 	return (int)result;
 }
+
+/* ---- promoted instances (L40) ---- */
+
+enum { INSTANCE_ACTION, INSTANCE_FILTER, INSTANCE_RUN_DIRECTORY, INSTANCE_NAME, INSTANCE_COUNT };
+
+/* Returns NULL, or why the instance would not be blocked. The reason may be stored in `buffer`. */
+static const char *filter_instance(char **argv, int cgroup, char buffer[static PROC_TEXT_SIZE])
+{
+	int r = hb_bpf_is_cgroup_filtered(argv[INSTANCE_FILTER], cgroup);
+
+	if (r == 0)
+		r = hb_bpf_attach_unit_filter(argv[INSTANCE_FILTER], cgroup);
+	if (r < 0)
+		return strerror(-r);
+	/* The agent's own processes are in child cgroups, and do not count. */
+	if (cgroup_list_pids(cgroup, ".", &(pid_t){0}, 1) == 0)
+		return "no process runs in its cgroup";
+	if (cgroup_has_adopted_processes(cgroup))
+		return "it was started by a daemon in another cgroup";
+	if (strcmp(argv[INSTANCE_ACTION], CONFINE_INSPECT) == 0 &&
+	    isolation_find_leak(cgroup, 0, SHARES_VISIBLE, buffer) != ISOLATION_OK)
+		return buffer;
+	return NULL;
+}
+
+int confine_instance_main(int argc, char **argv)
+{
+	char buffer[PROC_TEXT_SIZE] = "";
+	const char *problem;
+
+	if (argc != INSTANCE_COUNT)
+		return EXIT_FAILURE;
+	_cleanup_close_ int cgroup =
+		cgroup_open_by_name(argv[INSTANCE_RUN_DIRECTORY], argv[INSTANCE_NAME]);
+
+	if (strcmp(argv[INSTANCE_ACTION], CONFINE_DETACH) == 0) {
+		int r = cgroup < 0 ? cgroup : hb_bpf_detach_unit_filter(cgroup);
+
+		problem = r < 0 && r != -ENOENT ? strerror(-r) : NULL;
+	} else if (cgroup < 0) {
+		problem = "it has no cgroup";
+	} else {
+		problem = filter_instance(argv, cgroup, buffer);
+	}
+	if (!problem)
+		return EXIT_SUCCESS;
+	(void)dprintf(STDERR_FILENO, FOOTPRINT_REASON "%s\n", problem);
+	return EXIT_FAILURE;
+}

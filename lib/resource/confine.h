@@ -35,4 +35,15 @@ int confine_check_main(int argc, char **argv);
  */
 int confine_resume_main(int argc, char **argv);
 
+#define CONFINE_ATTACH	"attach"
+#define CONFINE_INSPECT "inspect" /* attaches the filter, and then looks for ways around it */
+#define CONFINE_DETACH	"detach"
+
+/*
+ * Changes the filter of a clone's running instance (L40). The arguments are one of the actions
+ * above, FILTER, the run directory and the resource's name. Returns 0, or prints a reason as
+ * footprint_main() does and returns 1.
+ */
+int confine_instance_main(int argc, char **argv);
+
 #endif

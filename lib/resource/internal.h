@@ -66,8 +66,19 @@ struct probe_history {
 };
 
 /* The local state of a clone, a resource that runs on all nodes of its group. */
+/* The lease filter of a promoted instance (primary_filter.c). */
+struct primary_filter {
+	bool wanted;
+	bool in_force;	   /* The last job has found it attached, and no way around it. */
+	bool failed;	   /* The last attempt has failed, which has been logged. */
+	bool job_outdated; /* `wanted` has changed since the job began. */
+	uint32_t job;
+	ha_time due; /* of the next job */
+};
+
 struct clone_state {
 	struct clone_instance instance;
+	struct primary_filter filter;
 	uint32_t operation; /* ID of the operation that the core has requested */
 	/* `cause`, `urgent`, `standalone` and `force` are arguments of the core's request */
 	uint8_t cause;
@@ -242,5 +253,10 @@ void clones_on_reconcile_done(struct resources *r, uint16_t index, const struct 
 void clones_on_instance_failed(struct resources *r, uint16_t index, const char *text);
 /* Restores the instance states that a previous daemon saved in the run directory. */
 void clones_restore_state(struct resources *r);
+
+/* Attaches, checks or removes the lease filter of a clone's instance, if that is due (L40). */
+void primary_filter_update(struct resources *r, uint16_t index);
+/* Removes that filter from a resource that leaves the configuration, and may be left running. */
+void primary_filter_release(struct resources *r, uint16_t index);
 
 #endif

@@ -1226,8 +1226,10 @@ static void forget_removed_resources(struct resources *r, const struct config *c
 	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
 		const char *name = resources_config_at(r, i)->name;
 
-		if (config_find_resource(config, name) < 0 &&
-		    run_marker_remove(r->marker_dir_fd, name) < 0)
+		if (config_find_resource(config, name) >= 0)
+			continue;
+		primary_filter_release(r, i);
+		if (run_marker_remove(r->marker_dir_fd, name) < 0)
 			log_warning("cannot remove the run marker of %s", name);
 	}
 }

@@ -401,6 +401,7 @@ class Cluster:
         self.dir = tempfile.mkdtemp(prefix='hf-', dir='/tmp')
         self.detection = detection
         self.extra = extra
+        self.has_bpffs = False  # whether a daemon that starts can pin the filter of rule K18
         self.groups = groups
         self.more = more  # additional configuration sections, such as monitors and exclusions
         self.agent = agent  # additional keys of the `agent` section
@@ -574,6 +575,7 @@ groups = {self.groups or self.default_groups()};
         # `ip netns exec` remounts /sys, which hides the cgroup hierarchy.
         mounts = (
             f'mount -t cgroup2 -o {self.cgroups()[1]} cgroup2 /sys/fs/cgroup; '
+            f'{"mount -t bpf bpf /sys/fs/bpf; " if self.has_bpffs else ""}'
             f'{self.own_mounts(node)}'
         )
         self.agents[node] = self.spawn(

@@ -57,6 +57,7 @@ class Databases(Cluster):
         self.version = postgres_version()
         self.ledger = ledger.Ledger()
         self.disks = []
+        self.has_bpffs = True
         os.chmod(self.dir, 0o711)
 
     def own_mounts(self, node):

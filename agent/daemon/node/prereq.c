@@ -10,6 +10,7 @@
 #include "lib/status/event_names.h"
 #include "lib/util/clock.h"
 #include "lib/util/hash.h"
+#include "lib/util/log.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -389,6 +390,23 @@ static void check_isolation_prereq(const struct prereqs *prereqs, const struct r
 	record_finding(finding, PREREQ_MISSING, text);
 }
 
+/* Unlike an isolated resource, a clone also runs without its filter, but is not parked (L40). */
+static void check_primary_filter(const struct prereqs *prereqs, uint16_t i, struct finding *finding)
+{
+	const struct config *config = prereqs->ctx->config;
+	const struct resource_config *r = &config->resources[i];
+	char path[PATH_MAX], errmsg[HB_ERROR_SIZE];
+
+	if (!resource_is_filtered_while_promoted(r) || !config->groups[r->group].park_timeout_us ||
+	    resources_clone_is_filtered(prereqs->conflicts.resources, i))
+		return;
+	finding->unfiltered = true;
+	/* Load the program now, so that a failover does not wait for the verifier. */
+	if (config_filters_primary(config, r) &&
+	    datapath_pin_unit_filter(prereqs->bpf, path, errmsg) < 0)
+		log_debug("the lease filter for resource %s is unavailable: %s", r->name, errmsg);
+}
+
 static void record_scan_result(const struct prereqs *prereqs, uint16_t i, bool here,
 			       struct finding *finding)
 {
@@ -452,6 +470,7 @@ static void check_group_prereqs(struct prereqs *prereqs, uint16_t g, ha_time now
 			check_storage_access(prereqs, here, &finding);
 		if (!here)
 			check_isolation_prereq(prereqs, r, &finding);
+		check_primary_filter(prereqs, i, &finding);
 		record_check_warning(prereqs, i, &finding);
 		if (resources_clone_storage_warning(prereqs->conflicts.resources, i))
 			record_finding(

@@ -216,6 +216,7 @@ int resource_ops_init(struct agent *agent)
 		.confine = confine_this_process,
 		.check_isolation = confine_check_main,
 		.resume_connections = confine_resume_main,
+		.filter_instance = confine_instance_main,
 		.network_changed = on_network_changed,
 	};
 	int r = resources_new(&callbacks, agent->ctx.config->run_directory, &agent->resources);

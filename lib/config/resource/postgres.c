@@ -111,5 +111,6 @@ const struct resource_type resource_postgres = {
 	.check = check_postgres_config,
 	.database = get_database_config,
 	.is_self_fencing = always_true, /* a former primary cannot acknowledge commits (U21) */
+	.is_contained = always_true,	/* and the lease filter hides it from clients (L40) */
 	.is_promotable = always_true,
 };
