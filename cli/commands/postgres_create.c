@@ -113,11 +113,12 @@ static void print_group_settings(const struct creation *c, FILE *out)
 {
 	const struct postgres_command *command = &c->command;
 
-	if (!*c->parking_obstacle)
-		confwrite_print(out, " park_timeout = \"1m\";");
 	for (size_t n = 0; n < command->n_nodes; n++)
 		confwrite_print(out, n ? ", \"%s\"" : " nodes = [ \"%s\"", command->nodes[n]);
-	confwrite_print(out, " ];\n\t  resources = (\n\t\t");
+	confwrite_print(out, " ];");
+	if (!*c->parking_obstacle)
+		confwrite_print(out, " park_timeout = \"1m\";");
+	confwrite_print(out, "\n\t  resources = (\n\t\t");
 }
 
 static void print_groups(const struct creation *c, uint32_t id, FILE *out)
