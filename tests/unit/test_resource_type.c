@@ -337,6 +337,19 @@ static void describe_group(uint16_t resource, struct exec_context *context, void
 
 static void get_clone_input(uint16_t resource, struct clone_input *ret, void *userdata);
 
+static const char *filter_pin; /* The job of L40 fails to attach the filter "broken". */
+
+static int get_filter_pin(char ret[static PATH_MAX], char[static EVENT_TEXT_SIZE], void *)
+{
+	(void)snprintf(ret, PATH_MAX, "%s", filter_pin);
+	return 0;
+}
+
+static int filter_toy(int, char **argv)
+{
+	return strcmp(argv[1], "broken") == 0;
+}
+
 static void open_resources(struct fixture *f)
 {
 	const struct resource_context host = {.drivers = resource_drivers,
@@ -348,6 +361,8 @@ static void open_resources(struct fixture *f)
 					      .process_events = on_loop_iteration,
 					      .log_event = on_log_event,
 					      .describe = describe_group,
+					      .get_lease_filter = get_filter_pin,
+					      .filter_instance = filter_toy,
 					      .instance = get_clone_input};
 
 	assert_int_equal(resources_new(&host, f->directory, &f->resources), 0);
@@ -814,6 +829,57 @@ TEST(clone_reconcile_results, setup, teardown)
 	while (f->n == 0)
 		assert_true(sd_event_run(f->loop, UINT64_MAX) >= 0);
 	assert_done_event(f, 5, RESOURCE_RESULT_OK, "");
+	f->config->resources[1].type = &toy;
+}
+
+/* Waits for the next job, and returns whether the instance then counts as filtered. */
+static bool is_filtered_after_job(struct fixture *f)
+{
+	for (f->iterations = 0; f->iterations == 0;)
+		assert_true(sd_event_run(f->loop, 10 * USEC_PER_SEC) > 0);
+	return resources_clone_is_filtered(f->resources, 1);
+}
+
+static void change_role(struct fixture *f, enum core_action_type action)
+{
+	send_action(f, action, 7);
+	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_OK, NULL);
+	assert_done_event(f, 7, RESOURCE_RESULT_OK, "");
+}
+
+TEST(primary_counts_as_filtered_only_after_a_check, setup, teardown)
+{
+	struct fixture *f = *state;
+
+	promotable = toy;
+	promotable.is_promotable = promotable.is_contained = toy_is_promotable;
+	promotable_driver = (struct resource_driver){.type = &promotable, .start_stop = toy_run};
+	f->config->resources[0].isolated = true;
+	f->config->resources[1].type = &promotable;
+	f->config->resources[1].everywhere = true;
+	f->config->groups[0].park_timeout_us = USEC_PER_SEC;
+	f->clone_input =
+		(struct clone_input){.may_act = true, .should_run = true, .lease_valid = true};
+	filter_pin = "sound";
+	resources_advance_clones(f->resources);
+	resources_report_result(f->resources, toy_state.order.operation, RESOURCE_RESULT_OK, NULL);
+	/* The job that removes the filter of an earlier daemon is still running. */
+	change_role(f, CORE_ACTION_RESOURCE_START);
+	assert_false(is_filtered_after_job(f));
+	assert_true(is_filtered_after_job(f));
+
+	f->resources = resources_free(f->resources);
+	open_resources(f);
+	resources_advance_clones(f->resources);
+	assert_false(resources_clone_is_filtered(f->resources, 1));
+	assert_true(is_filtered_after_job(f));
+
+	change_role(f, CORE_ACTION_RESOURCE_STOP);
+	assert_false(resources_clone_is_filtered(f->resources, 1));
+	assert_false(is_filtered_after_job(f));
+	filter_pin = "broken";
+	change_role(f, CORE_ACTION_RESOURCE_START);
+	assert_false(is_filtered_after_job(f));
 	f->config->resources[1].type = &toy;
 }
 
