@@ -52,7 +52,7 @@
  *   epoch            the epoch of the view; 0 without a view or a lease
  *   maintenance      the group or this node is in maintenance mode
  *   checked          the clone has a replication check
- *   members, absent  the members of the view, and the other nodes of the cluster
+ *   members, absent  the members of the view, and the other nodes except the group's owner
  *   nodes            the nodes of the group
  *   available        the members that could be assigned the group once their instance is ready
  *   failed_on        the nodes on which the group has failed

@@ -113,6 +113,9 @@ static json_t *context_to_json(const struct daemon_context *ctx, uint16_t i,
 		absent |= node_bit(
 			(unsigned int)(config_get_present_node(config, k) - config->nodes));
 	absent &= ~self.view.members;
+	/* The instance of an owner for which the cluster waits may continue (G74, L34). */
+	if (group.desired.owner != NODE_NONE)
+		absent &= ~node_bit(group.desired.owner);
 	available = find_available_nodes(ctx, self.view.members, now) & ~group.failed_on;
 	context = json_pack("{s:s, s:s, s:I, s:b, s:b, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "self",
 			    config->nodes[ctx->self].name, "group", config->groups[g].name, "epoch",

@@ -325,8 +325,7 @@ int attr_sync_gather(struct ocf *o)
 	return gather_member_attrs(o, copies);
 }
 
-/* Deletes the transient attributes of nodes outside the view (G74). */
-static void forget_absent_nodes(struct ocf *o)
+void attr_sync_forget_absent_nodes(struct ocf *o)
 {
 	const json_t *name;
 
@@ -478,7 +477,7 @@ static int replicate_change(struct ocf *o, enum write_kind kind, change_fn *chan
 		return r;
 	if (kind != WRITE_PLAIN && !ocf_is_last_owner(OCF_CONTEXT(o), o->self))
 		return ocf_set_error(o, -EPERM, "the resource is not assigned to this node");
-	forget_absent_nodes(o);
+	attr_sync_forget_absent_nodes(o);
 	r = change ? change(o, arg) : 0;
 	if (kind != WRITE_PLAIN)
 		attrs_advance_sequence(o->values, ocf_view_epoch(OCF_CONTEXT(o)));

@@ -61,6 +61,8 @@ void ocf_cleanup(struct ocf *o);
 void ocf_refresh_status(struct ocf *o);
 /* Loads this node's attributes into o->values. An unreadable file counts as empty. */
 void attr_sync_load_local(struct ocf *o);
+/* Deletes the transient attributes of absent nodes from o->values (G74). */
+void attr_sync_forget_absent_nodes(struct ocf *o);
 
 /*
  * Callback that modifies o->values. If it returns -errno, with o->errmsg set, nothing is written.

@@ -165,6 +165,7 @@ static bool differs_from_core_record(const struct ocf *o)
 static int replicate_attrs_if_changed(struct ocf *o, change_fn *change)
 {
 	attr_sync_load_local(o);
+	attr_sync_forget_absent_nodes(o); /* The wait for an owner ends without a new view. */
 	if (change)
 		(void)change(o, NULL);
 	if (was_replicated_in_view(o) && !differs_from_core_record(o) &&

@@ -194,6 +194,23 @@ static void isolate(struct node *n)
 	set_membership(n, false);
 }
 
+/* The primary is absent for a while, and continues because the cluster waits for it (L42). */
+static void park_primary(struct node *)
+{
+	if (!world.owner)
+		return;
+	world.awaited = TAKE_PTR(world.owner);
+	set_membership(world.awaited, false);
+	for (unsigned int rounds = 1 + pick(3); rounds > 0; rounds--) {
+		world.now_us += USEC_PER_SEC;
+		for_each_node (n)
+			if (n != world.awaited)
+				world_reconcile(n);
+	}
+	world.owner = TAKE_PTR(world.awaited);
+	set_membership(world.owner, true);
+}
+
 /*
  * Makes the node lose data. If the service forgets its replication position in a restart, only a
  * complete loss of the data can be detected.
@@ -337,6 +354,17 @@ static void verify_failover_with_full_disk(struct node *standby)
 	require(world.owner, standby, "no failover");
 }
 
+static void verify_parked_primary_continues(struct node *standby)
+{
+	struct node *primary = world.owner;
+	unsigned int before = promotions;
+
+	park_primary(primary);
+	settle(standby);
+	require(world.owner == primary && promotions == before, primary,
+		"the parked primary does not continue");
+}
+
 /* The primary continues without its standby, while the third node cannot write its disk. */
 static void verify_missed_record(struct node *standby)
 {
@@ -361,7 +389,7 @@ static void run_scenario(struct node *n)
 {
 	static void (*const checks[])(struct node *) = {
 		verify_broken_link_is_reported, verify_switchover, verify_failover_with_full_disk,
-		verify_missed_record};
+		verify_missed_record, verify_parked_primary_continues};
 
 	settle(n);
 	if (is_healthy())
@@ -377,21 +405,14 @@ static void run_random_event(void)
 	static const struct {
 		const char *name;
 		void (*run)(struct node *n);
-	} events[] = {EVENT(crash_service),
-		      EVENT(power_off),
-		      EVENT(reboot),
-		      EVENT(isolate),
-		      EVENT(go_back_in_time),
-		      EVENT(break_link),
-		      EVENT(break_disk),
-		      EVENT(break_disk),
-		      EVENT(break_channel),
-		      EVENT(repair),
-		      EVENT(switch_to),
-		      EVENT(switch_to),
-		      EVENT(exchange_survivors),
-		      EVENT(settle),
-		      EVENT(settle),
+	} events[] = {EVENT(crash_service), EVENT(power_off),
+		      EVENT(reboot),	    EVENT(isolate),
+		      EVENT(park_primary),  EVENT(go_back_in_time),
+		      EVENT(break_link),    EVENT(break_disk),
+		      EVENT(break_disk),    EVENT(break_channel),
+		      EVENT(repair),	    EVENT(switch_to),
+		      EVENT(switch_to),	    EVENT(exchange_survivors),
+		      EVENT(settle),	    EVENT(settle),
 		      EVENT(run_scenario)};
 	unsigned int i = pick(sizeof events / sizeof *events);
 	struct node *n = &world.nodes[pick(NODES)];

@@ -193,7 +193,7 @@ static json_t *build_context(const struct node *self, struct log_position sequen
 			const char *list;
 			bool listed;
 		} lists[] = {{"members", n->member},
-			     {"absent", !n->member},
+			     {"absent", !n->member && n != world.awaited},
 			     {"nodes", n->hosts},
 			     {"available", n->member && !n->failed},
 			     {"failed_on", n->failed},

@@ -55,6 +55,7 @@ struct world {
 	int epoch;
 	uint64_t now_us;
 	struct node *owner;
+	struct node *awaited;	      /* the absent node on which the primary is parked, or NULL */
 	const char *role;	      /* the key of OcfGetContext that names the owner */
 	struct log_position required; /* what a replica must verify to join the in-sync set */
 	/* A restart loses the replication position, as in Redis with an append-only file. */
