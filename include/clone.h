@@ -58,6 +58,9 @@ struct clone_input {
 	 * because the group has no redundancy until this instance is up.
 	 */
 	bool urgent;
+	bool replaced; /* The group is assigned to another node. */
+	/* The lease filter blocks the instance, and its demotion may need the network (L42). */
+	bool blocked;
 	/* A resource that the clone depends on is down, so the instance must not start. */
 	bool dependency_down;
 	/* A resource that depends on the clone is up, so the instance must not stop. */

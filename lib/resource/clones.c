@@ -180,6 +180,8 @@ static void run_next_instance_steps(struct resources *r, uint16_t index)
 		input.dependency_down |=
 			resource_get_driver(&r->ctx, resources_config_at(r, index))->reconcile &&
 			!s->may_start;
+		input.blocked = s->filter.wanted && !input.lease_valid &&
+				!resources_config_at(r, index)->type->database;
 		step = clone_next_step(&s->instance, &input, clock_boottime());
 		if (step == CLONE_SUCCEEDED || step == CLONE_FAILED)
 			report_operation_result(r, index, step == CLONE_SUCCEEDED);

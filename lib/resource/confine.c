@@ -206,8 +206,9 @@ static const char *filter_instance(char **argv, int cgroup, char buffer[static P
 		return "no process runs in its cgroup";
 	if (cgroup_has_adopted_processes(cgroup))
 		return "it was started by a daemon in another cgroup";
+	/* A share that is merely mounted does not matter, because every instance could use it. */
 	if (strcmp(argv[INSTANCE_ACTION], CONFINE_INSPECT) == 0 &&
-	    isolation_find_leak(cgroup, 0, SHARES_VISIBLE, buffer) != ISOLATION_OK)
+	    isolation_find_leak(cgroup, 0, SHARES_WRITTEN, buffer) != ISOLATION_OK)
 		return buffer;
 	return NULL;
 }

@@ -145,6 +145,12 @@ static char **add_cluster_variables(const struct resource_command *cmd, char **b
 		(unsigned long long)((cmd->config->start_timeout_us +
 				      cmd->config->stop_timeout_us) /
 				     USEC_PER_MSEC));
+	/*
+	 * The agent starts its server through su(1). If pam_systemd could reach logind, it would
+	 * move the server out of the cgroup to which the lease filter is attached (L42).
+	 */
+	if (config_filters_primary(config, cmd->config))
+		env_add(&b, "DBUS_SYSTEM_BUS_ADDRESS=unix:path=/dev/null");
 	if (priv->promotable && ocf_uses_agent(priv, "mariadb"))
 		env_add(&b, OCF_ENV_HOOK "=%s", find_shipped_script("holdfast-hook-mariadb", path));
 	return env_builder_finish(&b);

@@ -44,6 +44,7 @@ class DatabaseMixin:
 
     def serve(self, hosts, agent, secrets=None, **parameters):
         self.hosts = hosts
+        self.has_bpffs = True
         os.chmod(self.dir, 0o711)
         os.mkdir(self.here)
         write_text(

@@ -404,17 +404,21 @@ class SystemdNode(Cluster):
             os.rmdir(directory)
 
 
-@pytest.mark.slow
-def test_under_systemd(use_cluster):
-    """Tests processes that escape to login sessions, units with packet sockets (field cases ocf-1
-    and net-1), and a unit that leaves a process behind.
-    """
+def require_logind():
     if not (
         os.path.exists(SYSTEMD)
         and shutil.which('dbus-daemon')
         and any(glob.glob(f'{lib}/security/pam_systemd.so') for lib in ('/lib/*', '/lib64'))
     ):
         raise Skipped('systemd, D-Bus or pam_systemd is not installed')
+
+
+@pytest.mark.slow
+def test_under_systemd(use_cluster):
+    """Tests processes that escape to login sessions, units with packet sockets (field cases ocf-1
+    and net-1), and a unit that leaves a process behind.
+    """
+    require_logind()
     c = SystemdNode()
     write(f'{c.dir}/login', LOGIN, 0o755)
     write(f'{c.dir}/packet', PACKET, 0o755)

@@ -161,6 +161,8 @@ static void reconcile_instance(struct world *w, struct node *n, uint16_t r)
 	do {
 		core_get_clone_input(n->core, r, &input);
 		input.lease_valid = node_local_time(n, w->now) < n->lease_until.us;
+		input.blocked = !input.lease_valid &&
+				n->config.groups[n->config.resources[r].group].park_timeout_us;
 		step = clone_next_step(&n->instance[r].instance, &input, local_now(w, n));
 		if (step == CLONE_SUCCEEDED || step == CLONE_FAILED)
 			complete_core_operation(w, n, r, step == CLONE_SUCCEEDED);

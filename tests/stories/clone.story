@@ -38,6 +38,13 @@ story only the core demotes an instance
 	at 6s; that succeeds; next is SUCCEEDED; up
 	the core requests DEMOTE; next is SUCCEEDED
 
+story a blocked instance is stopped instead of demoted, but only if it was replaced (L42)
+	a promoted instance; the inputs are should_run blocked replaced
+	the core requests DEMOTE; next is STOP; at 6s; that succeeds; next is SUCCEEDED; not promoted
+	for fact in blocked replaced
+		a promoted instance; the inputs are should_run $fact
+		the core requests DEMOTE; next is DEMOTE
+
 story a promotion fails if the lease expires during the preceding start
 	a new instance; the core requests PROMOTE; next is START; at 2s; that succeeds
 	the inputs are may_act should_run; next is FAILED; not promoted

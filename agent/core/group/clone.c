@@ -73,6 +73,7 @@ void core_get_clone_input(const struct core *c, uint16_t resource, struct clone_
 			      site_group_may_run(c, group),
 		.node_leaving = local_hb(c)->mode == NODE_MODE_STOPPING ||
 				local_hb(c)->mode == NODE_MODE_STOPPED,
+		.replaced = record->owner != NODE_NONE && record->owner != c->self,
 		.urgent = record->target_state == TARGET_ONLINE &&
 			  (record->owner == NODE_NONE || owner_wait_applies(c, group) ||
 			   replicas_resource_is_volume(c, resource)),
@@ -132,7 +133,7 @@ static enum clone_step next_promotion_step(struct clone_instance *i,
 						 : CLONE_PROMOTE);
 }
 
-static enum clone_step next_demotion_step(struct clone_instance *i)
+static enum clone_step next_demotion_step(struct clone_instance *i, const struct clone_input *input)
 {
 	if (!i->promoted)
 		return finish_clone_command(i, true);
@@ -140,6 +141,9 @@ static enum clone_step next_demotion_step(struct clone_instance *i)
 		return finish_clone_command(i, false);
 	if (i->in_progress)
 		return CLONE_NOTHING;
+	/* The agent would wait until the instance replicates from the new primary (L42). */
+	if (input->blocked && input->replaced)
+		return begin_clone_operation(i, CLONE_STOP);
 	return begin_clone_operation(i, i->up && !i->dirty ? CLONE_DEMOTE : CLONE_STOP);
 }
 
@@ -162,7 +166,7 @@ enum clone_step clone_next_step(struct clone_instance *i, const struct clone_inp
 	if (i->command == CLONE_PROMOTE)
 		return next_promotion_step(i, input);
 	if (i->command == CLONE_DEMOTE)
-		return next_demotion_step(i);
+		return next_demotion_step(i, input);
 	if (i->in_progress || i->promoted || !(input->may_act || input->node_leaving))
 		return CLONE_NOTHING;
 	if ((i->dirty || (i->up && !run && !input->dependent_up)) &&

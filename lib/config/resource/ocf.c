@@ -134,6 +134,15 @@ const char *ocf_get_shipped_check(const struct ocf_priv *priv)
 	return ocf_uses_agent(priv, "mariadb") ? "holdfast-replication-mariadb" : NULL;
 }
 
+/*
+ * The lease filter contains a promoted instance only if a process does all its work. Holdfast knows
+ * that only for this agent; another may, for example, promote a storage array (L42).
+ */
+static bool is_contained(const struct resource_config *resource)
+{
+	return is_promotable(resource) && ocf_uses_agent(resource->priv, "redis");
+}
+
 static enum clone_replication get_replication(const struct resource_config *resource)
 {
 	const struct ocf_priv *priv = resource->priv;
@@ -207,6 +216,7 @@ const struct resource_type resource_ocf = {
 	.priv_size = sizeof(struct ocf_priv),
 	.check = check_ocf_config,
 	.get_prerequisite = get_required_agent,
+	.is_contained = is_contained,
 	.is_promotable = is_promotable,
 	.get_replication = get_replication,
 	.has_monitor = true,
