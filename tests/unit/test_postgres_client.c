@@ -12,6 +12,7 @@ static struct context_fixture fixture;
 static struct config config;
 static struct databases *databases;
 static struct core_volume_info volume;
+static bool parked;
 static int sockets[2]; /* the daemon's end and the supervisor's */
 
 FAKE(int, postgres_connect_supervisor)(const char *, const char *)
@@ -32,6 +33,11 @@ FAKE(void, core_get_peer_info)(const struct core *, uint8_t, ha_time, struct cor
 FAKE(void, core_get_group_info)(const struct core *, uint16_t, ha_time, struct core_group_info *ret)
 {
 	*ret = (struct core_group_info){0};
+}
+
+FAKE(bool, core_group_is_parked)(const struct core *, uint16_t)
+{
+	return parked;
 }
 
 FAKE(void, core_get_volume_info)(const struct core *, uint8_t, struct core_volume_info *ret)
@@ -146,4 +152,12 @@ TEST(position_is_withdrawn_when_the_supervisor_exits, setup, teardown)
 	assert_int_equal(shutdown(sockets[1], SHUT_RDWR), 0);
 	report = next_report();
 	assert_false(report.database.verified || report.database.position.lsn || report.in_sync);
+}
+
+TEST(supervisor_learns_that_its_group_is_parked, setup, teardown)
+{
+	parked = true;
+	assert_true(next_directive().parked);
+	parked = false;
+	assert_false(next_directive().parked);
 }
