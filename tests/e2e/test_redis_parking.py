@@ -101,7 +101,9 @@ def test_primary_continues_after_outages_and_a_pause():
         report(f'writes resume {time.monotonic() - since:.1f} s after the pause')
         check_redundancy(c, 'pause', replica)
         assert run_id(c, primary) == server and not c.events(primary, 'group-stopping')
-        c.cli('n3', 'group', 'move', 'app', replica, '--wait')
+        # The replica may not have noticed the pause yet, and is then out of sync for a moment.
+        move = ('n3', 'group', 'move', 'app', replica, '--wait')
+        c.until('the switchover', lambda: c.cli(*move, check=False).returncode == 0)
         assert c.ask(None, 'get', 'pause') == 'yes'
 
 
