@@ -185,7 +185,8 @@ void resources_on_group_resumed(struct resources *r, uint16_t group)
 	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
 		const struct resource_config *config = resources_config_at(r, i);
 
-		if (config->group == group && config->isolated &&
+		if (config->group == group &&
+		    (config->isolated || resources_clone_is_filtered(r, i)) &&
 		    run_marker_exists(r->marker_dir_fd, config->name))
 			r->lives[r->runs[i].number].resumed = true;
 	}

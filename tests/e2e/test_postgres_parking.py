@@ -55,6 +55,20 @@ def test_primary_continues_after_an_outage():
         c.check_rows('after the outages')
 
 
+def test_connection_that_the_parked_server_closes_is_not_left_hanging():
+    """The server's last message reaches the client when the group resumes (K25)."""
+    with pair() as c:
+        c.settle()
+        with open_session(c, VIP) as session:
+            session.ask("SET idle_session_timeout = '3s'")
+            block_all(c)
+            time.sleep(4)
+            block_all(c, False)
+            session.sock.settimeout(15)
+            with pytest.raises(ledger.ServerError, match='idle-session timeout'):
+                session.rows()
+
+
 def test_replaced_primary_answers_no_client():
     with pair() as c:
         old = c.settle()
