@@ -611,8 +611,6 @@ bool config_group_has_volume(const struct config *config, uint16_t group);
  * node without a lease (rule U15c).
  */
 bool config_lease_suffices(const struct config *config, uint16_t group);
-/* Returns true if nothing of the group reaches a client or a successor without a lease (L30). */
-bool config_group_is_contained(const struct config *config, uint16_t group);
 /* Returns true if version 0.10.0 would park the group, which the objects hash then shows (L35). */
 bool config_is_parking_hashed(const struct config *config, uint16_t group);
 /*

@@ -236,12 +236,6 @@ bool config_is_volume_paired(const struct config *config, uint8_t volume)
 	       config_get_volume_pair(config, volume);
 }
 
-bool config_group_is_contained(const struct config *config, uint16_t group)
-{
-	return !config->groups[group].site && !has_paired_volume(config, group) &&
-	       !find_uncontained_resource(config, group);
-}
-
 /* Returns why no instance of the group can outlast a lease, or NULL. */
 static const char *find_cluster_obstacle(const struct config *config, uint16_t group)
 {

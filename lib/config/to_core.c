@@ -185,7 +185,7 @@ static void objects_to_core(const struct config *config, struct core_config *ret
 	for (uint16_t i = 0; i < config->n_groups; i++) {
 		memcpy(&ret->groups[i], &config->groups[i], sizeof ret->groups[i]);
 		ret->groups[i].needs_watchdog = config_group_has_watched_services(config, i);
-		if (!config_group_is_contained(config, i))
+		if (!config_can_park_group(config, i) && !config_is_parking_hashed(config, i))
 			ret->groups[i].park_timeout_us = 0;
 		/* With these tie-breakers, the word of version 0.10.0 covers no group (L35). */
 		ret->groups[i].parking_hashed = config_is_parking_hashed(config, i) &&

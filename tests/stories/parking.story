@@ -63,6 +63,13 @@ define r1 is starting with $settings...
 	boot with kernels and a stall timeout of 1s; within 5s n0.r1 = RESOURCE_STARTING; wait 100ms
 	clear events; clear starts n_stopped
 
+story a service that has exited while it was parked does not start before its leader (G21)
+	a parkable group with park_timeout_us=0 needs_watchdog=yes; give r1 stop_timeout_us=1min
+	a second group with park_timeout_us=1min needs_watchdog=no start_after=[g0] start_same_node=yes \
+		start_wait_us=1min
+	start; set slow[n0]={r1}; the network fails for 1s; r2 ends on n0; wait 10ms; clear starts
+	restore all; wait 1s; starts = 0; r1 succeeds on n0; within 200ms g1 on n0
+
 story a start survives the loss of the lease, and its timeout does not run meanwhile
 	r1 is starting with failover_delay_us=0; the network fails for 5s; restore all; wait 700ms
 	n0 is leased; no event RESOURCE_TIMEOUT; r1 succeeds on n0; wait 10ms; g0 is online on n0

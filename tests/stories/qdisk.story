@@ -165,6 +165,12 @@ story the same instance continues after an outage of the network and of the disk
 		reconnect $first to the disk; wait 1s; reconnect all to the disk; restore all
 		wait 500ms; the same instance runs
 
+story a node whose groups are parked ignores a poison pill (B13)
+	a parkable group with failover_delay_us=0; cut n0 n1; cut all from the disk; wait 500ms
+	clear order[n0]; set order[n0].incarnation=n0.incarnation order[n0].by=n1
+	reconnect n0 to the disk; wait 300ms
+	event GROUP_PARKED; no event POISON_PILL_RECEIVED; power[n0] = FINAL_NONE
+
 story a half waits only 2 s for the other half
 	for lost,survivor in n0,n1 n1,n0
 		a parkable group with failover_delay_us=0; cut n0 n1; cut all from the disk; wait 5s; power off $lost

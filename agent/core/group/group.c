@@ -350,7 +350,7 @@ static void stop_parked_group_if_needed(struct core *c, uint16_t group)
 		[PARK_END_UNASSIGNED] = "it is no longer assigned to this node",
 		[PARK_END_TIMEOUT] = "park_timeout has passed",
 		[PARK_END_REQUESTED] = "a stop was requested",
-		[PARK_END_RESOURCE] = "a resource is to be stopped, or its state is unknown",
+		[PARK_END_RESOURCE] = "one of its resources cannot stay as it is",
 		[PARK_END_UNFILTERED] = "the kernel does not block all its traffic",
 		[PARK_END_CONFIG] = "the configuration has changed",
 		[PARK_END_DATA] = "its replica may no longer be the current one",

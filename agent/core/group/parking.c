@@ -49,6 +49,17 @@ static bool may_stay_as_it_is(const struct resource *r)
 	       r->unmanaged != UNMANAGED_RUNNING && !(r->state == RESOURCE_STARTING && r->adopting);
 }
 
+/* Whether the group needs another group on this node, which has begun to stop (G21). */
+static bool has_lost_leader(const struct core *c, uint16_t group)
+{
+	const struct core_group_config *cfg = &c->cfg.groups[group];
+
+	for (uint8_t i = 0; cfg->start_same_node && i < cfg->n_start_after; i++)
+		if (!c->groups.entries[cfg->start_after[i]].run)
+			return true;
+	return false;
+}
+
 static bool may_resources_wait(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
@@ -58,6 +69,9 @@ static bool may_resources_wait(const struct core *c, uint16_t group)
 		bool stop = r->stop || record_stops_resource(&c->desired.groups[group], k);
 
 		if (stop ? r->state != RESOURCE_OFFLINE : !may_stay_as_it_is(r))
+			return false;
+		/* With the next lease, this resource would start before the leader. */
+		if (!stop && r->state != RESOURCE_ONLINE && has_lost_leader(c, group))
 			return false;
 	}
 	return true;

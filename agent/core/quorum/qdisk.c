@@ -362,13 +362,13 @@ static void add_poison_pill_to_cycle(struct core *c, struct core_action *round)
 /*
  * Returns whether this node must obey a poison pill from `sender`. The pill is ignored if this node
  * has a valid lease or two-way contact with the sender, which shows that this node has not been
- * excluded. The pill is also ignored if this node runs nothing and so blocks no takeover.
+ * excluded. The pill is also ignored if this node runs nothing but parked groups (L30).
  */
 static bool must_obey_poison_pill(const struct core *c, uint8_t sender)
 {
 	const struct peer *p = &c->peers[sender];
 
-	return !c->lease.valid && !node_local_holds_nothing(c) &&
+	return !c->lease.valid && !parking_all_offline_or_contained(c) &&
 	       !(p->reachable && p->header.peer[c->self].reachable);
 }
 
