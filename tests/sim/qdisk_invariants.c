@@ -226,7 +226,12 @@ void sim_qdisk_check_service(struct world *w)
 		return;
 	for (unsigned int g = 0; g < w->s->config.n_groups; g++) {
 		node_mask on = w->inv.running[g];
+		unsigned int n;
 
+		/* A replaced instance may still be parked behind the filter (L30). */
+		node_mask_for_each (n, w->s->isolated ? w->inv.running[g] : 0)
+			if (!node_has_valid_lease(w, &w->node[n]))
+				on &= ~node_bit(n);
 		if (node_mask_count(on) != 1 || !w->node[node_mask_first(on)].resource[g].online)
 			world_report_violation(w, "I2",
 					       "g%u runs on %#x, %.6f s after the last change", g,

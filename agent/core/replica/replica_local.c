@@ -580,7 +580,8 @@ bool replica_prepare_promotion(struct core *c, uint16_t index)
 		replica->waits =
 			(missing & members & (record->up_to_date | replica->report.promoted)) &&
 			!ha_time_reached(peer_connect_deadline(c, v), c->now);
-		if (replica->waits)
+		/* After a restart in place, the report of the demotion may still be on its way. */
+		if (replica->waits || is_promoted_locally(c, v))
 			return false;
 		replica->previous_up_to_date = is_standalone_record_unused(c, v)
 						       ? get_volume_config(c, v)->replica_nodes
