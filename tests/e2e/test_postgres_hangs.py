@@ -85,6 +85,8 @@ def test_slow_process_does_not_outlive_the_supervisor(use_cluster, node):
 def test_slow_process_does_not_delay_the_exit(use_cluster, node, cause):
     """U45c: the postmaster would wait for 5 s, and then log that it kills its children."""
     c = use_cluster(pair())
+    if cause == 'lost lease':  # A parked primary would not exit.
+        c.change('park_timeout = "1m";', 'park_timeout = "0s";')
     assert c.settle() == 'n1'
     postmaster = c.postmaster(node)
     query = "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"
