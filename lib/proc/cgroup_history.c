@@ -116,6 +116,7 @@ static void append_record(const struct cgroup_record *record)
 	if (writer.file < 0)
 		return;
 	if (++writer.n_appended > APPENDED_MAX ||
+	    /* NOLINTNEXTLINE(clang-analyzer-unix.Malloc): put_record() replaces the freed path */
 	    dprintf(writer.file, LINE_FORMAT, record->id, record->created.us, record->removed.us,
 		    record->path) < 0) {
 		(void)close(writer.file);

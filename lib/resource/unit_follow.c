@@ -233,7 +233,7 @@ void resources_on_unit_interrupted(struct resources *r, uint16_t index)
 	    !unit_package_manager_runs(r->package_lock_fd) ||
 	    !run_marker_exists(r->marker_dir_fd, config->name))
 		return;
-	const struct systemd *systemd = resources_get_driver_state(r, config->type);
+	const struct systemd *systemd = find_driver_state(r, config->type);
 	bool by_itself = systemd && systemd_unit_ended_by_itself(systemd, run->number);
 	uint32_t previous = run->unit_job;
 

@@ -18,13 +18,14 @@
 
 /*
  * The part of the instructions for a supervisor (struct postgres_directive) that changes at run
- * time. The instructions are sent again whenever this changes.
+ * time. The instructions are sent again whenever this changes. It has no padding, so that
+ * memcmp() can compare it.
  */
 struct directive_state {
 	uint32_t chosen, change, number;
 	node_mask members, in_record, unusable, out_of_service, successors;
+	uint32_t working_links; /* the working links to `peer`, one bit per link */
 	uint8_t peer;
-	uint8_t working_links; /* the working links to `peer`, one bit per link */
 	bool follow, stale, maybe_stale, recorded, stays_online, in_maintenance, parked;
 };
 
@@ -382,7 +383,7 @@ static void send_directive(struct pg_replica *replica, const struct database_con
 		.change = state->change};
 
 	memcpy(directive.peer, d->ctx->config->nodes[other].name, sizeof directive.peer);
-	fill_replication_addresses(d->ctx, other, state->working_links, &directive);
+	fill_replication_addresses(d->ctx, other, (uint8_t)state->working_links, &directive);
 	fill_peer_list(d->ctx, database, state, &directive);
 	digest_hmac(d->secret.bytes, sizeof d->secret.bytes, &replica->id, sizeof replica->id,
 		    digest);
