@@ -341,6 +341,20 @@ static bool is_large_full_cold_start(const struct core *c)
 }
 
 /*
+ * Returns when `n` has been reachable for one timeout. A common view cancels the claim of a node
+ * that is alone (A6), so that node also needs a heartbeat from after this time. A peer that stalls
+ * again and again would otherwise keep it from starting anything (V2).
+ */
+static ha_time peer_stable_at(const struct core *c, unsigned int n)
+{
+	ha_time at = ha_time_add(c->peers[n].reachable_since, c->cfg.timeout_us);
+
+	if (arbiter_in_single_node_view(c) && ha_time_before(c->peers[n].header_received, at))
+		return HA_TIME_NEVER;
+	return at;
+}
+
+/*
  * Returns the time from which this node agrees to the proposed membership: when every node in it
  * has been reachable for one timeout (V2). Links come back one after another, and a transient
  * clique must not exclude any node.
@@ -355,7 +369,7 @@ static ha_time membership_agreed_at(const struct core *c)
 	if (is_large_full_cold_start(c))
 		return HA_TIME_ZERO;
 	node_mask_for_each (n, local_hb(c)->proposed & ~node_bit(c->self))
-		at = ha_time_max(at, ha_time_add(c->peers[n].reachable_since, c->cfg.timeout_us));
+		at = ha_time_max(at, peer_stable_at(c, n));
 	return at;
 }
 
