@@ -39,6 +39,9 @@ static const char usage[] =
 	"Names: device, mount_point, filesystem, options, lvm, check, urgent, guest, note, off;\n"
 	"cluster, node, nodes, epoch and quorum to keep other nodes from writing to its disks.\n"
 	"holdfastd runs it for resources of type disk: see holdfast.conf(5).\n\n"
+	"       holdfast-disk held|aptpl|flush NAME=VALUE...\n"
+	"For parked groups: held checks that this node has a reservation that persists through a\n"
+	"power loss, aptpl that the disks support one, and flush writes out the page cache.\n\n"
 	"       holdfast-disk unblock|requeue NAME=VALUE...\n"
 	"Fails the I/O that multipath has queued for a file system without paths, or restores "
 	"the\n"
@@ -110,8 +113,12 @@ static int run_mount_action(const char *action, const struct mount_spec *v)
 		r = queueing_restore(v->record_path, errmsg) < 0 ? MOUNT_FAILED : MOUNT_DONE;
 	else if (strcmp(action, "find") == 0)
 		r = mount_probe(v, errmsg);
-	else if (strcmp(action, "test") == 0)
-		r = mount_test_reservation(v, errmsg);
+	else if (strcmp(action, "test") == 0 || strcmp(action, "aptpl") == 0)
+		r = mount_test_reservation(v, *action == 'a', errmsg);
+	else if (strcmp(action, "held") == 0)
+		r = mount_check_held(v, errmsg);
+	else if (strcmp(action, "flush") == 0)
+		r = mount_flush(v, errmsg);
 	else if (strcmp(action, "look") == 0 || strcmp(action, "read") == 0)
 		r = mount_check_health(v, *action == 'r', errmsg);
 	if (*errmsg)

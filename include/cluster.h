@@ -405,8 +405,9 @@ enum park_end {
 	PARK_END_RESOURCE,  /* A resource is to be stopped, or is not under control. */
 	PARK_END_UNFILTERED,
 	PARK_END_CONFIG,
-	PARK_END_DATA,	    /* A replica of the group may no longer be the current one. */
-	PARK_END_COLOCATED, /* Its suspended writes may hold up the stop of another group. */
+	PARK_END_DATA,	      /* A replica of the group may no longer be the current one. */
+	PARK_END_COLOCATED,   /* Its suspended writes may hold up the stop of another group. */
+	PARK_END_RESERVATION, /* A shared disk does not show that it is still reserved (L43). */
 };
 
 /*

@@ -599,6 +599,8 @@ const char *config_find_parking_obstacle(const struct config *config, uint16_t g
 /* Returns false for a single node and a fenced pair, whose running nodes always keep quorum. */
 bool config_can_lose_quorum(const struct config *config);
 bool config_can_park_group(const struct config *config, uint16_t group);
+/* Whether the group can be parked and has a park_timeout. */
+bool config_parks_group(const struct config *config, uint16_t group);
 /* Whether this clone's promoted instance gets the lease filter, so that it can be parked (L40). */
 bool config_filters_primary(const struct config *config, const struct resource_config *resource);
 /* Returns a static text that says why failover_delay has no effect, or NULL (rule L34). */

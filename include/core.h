@@ -70,8 +70,9 @@ enum core_event_type {
 	CORE_EVENT_MACS, /* the MAC addresses that this node uses for floating IPs (A8) */
 	/* Reports whether the disks that a group uses here have a working path (E21). */
 	CORE_EVENT_STORAGE,
-	CORE_EVENT_UPGRADE, /* A package manager is stopping or restarting a resource (G98). */
-	CORE_EVENT_LEAK,    /* the result of a check of an isolated resource (K23) */
+	CORE_EVENT_UPGRADE,	/* A package manager is stopping or restarting a resource (G98). */
+	CORE_EVENT_LEAK,	/* the result of a check of an isolated resource (K23) */
+	CORE_EVENT_RESERVATION, /* result of CORE_ACTION_READ_RESERVATION */
 	CORE_EVENT_TYPE_COUNT_
 };
 
@@ -227,6 +228,13 @@ struct core_event {
 			uint8_t kind; /* enum leak_kind */
 			const char *text;
 		} leak;
+		struct {
+			uint16_t resource;
+			/* This node holds the reservation, and the storage keeps it (APTPL). */
+			bool held;
+			ha_time sent_at;  /* as in the action */
+			const char *text; /* why not, or NULL */
+		} reservation;
 		struct {
 			uint8_t kind;	/* enum request_kind */
 			uint8_t target; /* node or NODE_NONE */
@@ -449,6 +457,8 @@ enum core_action_type {
 	CORE_ACTION_PROBE,
 	/* Send one ping to one arbiter now. Report a reply with CORE_EVENT_ARBITER. */
 	CORE_ACTION_PING,
+	/* Read the reservation of a parked disk, and report with CORE_EVENT_RESERVATION (L43). */
+	CORE_ACTION_READ_RESERVATION,
 	CORE_ACTION_TYPE_COUNT_
 };
 
@@ -547,6 +557,10 @@ struct core_action {
 		struct {
 			uint32_t operation;
 		} ping;
+		struct {
+			uint16_t resource;
+			ha_time sent_at; /* identifies the reading */
+		} reservation;
 		/*
 		 * One I/O cycle on the quorum disk. The helper does the following, in this order.
 		 * If `state` is set, it writes the last persisted state to this node's state area.
@@ -727,6 +741,8 @@ struct core_self_info {
 	bool holds_nothing; /* Every group is OFFLINE here. */
 	/* Every group is OFFLINE here, or is parked or stopping behind the lease filter (W2). */
 	bool offline_or_contained;
+	/* Only an answer from a parked group's disk is missing for that (L43). */
+	bool awaits_reservation;
 	bool invariant_violated; /* EVENT_INVARIANT_VIOLATED has been logged. */
 	/* The nodes that support the lease have exactly half of the votes (L9). */
 	bool lease_by_even_split;

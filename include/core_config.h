@@ -183,6 +183,7 @@ struct core_resource_config {
 	 * (E13).
 	 */
 	bool reset_if_blocking;
+	bool reserved; /* The resource is a shared disk with a SCSI reservation (L43). */
 	/* Only a start by Holdfast isolates the resource, so it is never adopted (G22, K18). */
 	bool restart_if_found;
 	uint8_t recheck; /* enum resource_recheck */

@@ -348,6 +348,8 @@ void resources_execute_action(struct resources *resources, const struct core_act
 void resources_abort_stop(struct resources *resources, uint16_t index);
 /* Executes CORE_ACTION_PROBE_ADDRESS. The result is posted as CORE_EVENT_ADDRESS_PROBED. */
 void resources_probe_addresses(struct resources *resources, const struct core_action *action);
+/* Executes CORE_ACTION_READ_RESERVATION. The result is posted as CORE_EVENT_RESERVATION. */
+void resources_read_reservation(struct resources *resources, const struct core_action *action);
 /* Executes CORE_ACTION_PROBE_CANCEL. The probe ends with ADDRESS_PROBE_UNCONFIRMED. */
 void resources_cancel_probe(struct resources *resources, const struct core_action *action);
 /*

@@ -82,6 +82,14 @@ _must_check_ enum scsi_pr_result scsi_pr_check_held(const struct disk_list *disk
 						    const struct scsi_pr_node *node,
 						    char errmsg[static DISK_ERRMSG_SIZE]);
 /*
+ * Whether the present reservations of these disks persist through a power loss, and whether the
+ * disks support that at all (E7). Both change nothing, and return SCSI_PR_OK or SCSI_PR_FAILED.
+ */
+_must_check_ enum scsi_pr_result scsi_pr_check_persistent(const struct disk_list *disks,
+							  char errmsg[static DISK_ERRMSG_SIZE]);
+_must_check_ enum scsi_pr_result scsi_pr_test_persistence(const struct disk_list *disks,
+							  char errmsg[static DISK_ERRMSG_SIZE]);
+/*
  * Extends this node's reservation from the disks in `held` to the disk `name`, using the same key
  * (E34). Returns SCSI_PR_TAKEN if this node has reserved none of the disks in `held`, or if another
  * node has a key on the new disk.

@@ -186,6 +186,8 @@ static inline bool is_event_valid(const struct hb_limits *limits, const struct c
 		       e->storage.access < STORAGE_ACCESS_COUNT_;
 	case CORE_EVENT_LEAK:
 		return e->leak.resource < limits->n_resources;
+	case CORE_EVENT_RESERVATION:
+		return e->reservation.resource < limits->n_resources;
 	case CORE_EVENT_UPGRADE:
 		return e->upgrade.resource < limits->n_resources;
 	case CORE_EVENT_UNMANAGED:

@@ -71,10 +71,26 @@ void parking_on_lease_start(struct core *c);
 bool parking_is_blocked_without_lease(const struct core *c, uint16_t group);
 /* Whether each group is OFFLINE, is parked, or was parked and stops behind the filter (W2). */
 bool parking_all_offline_or_contained(const struct core *c);
+/* Whether that is false only because a parked group's disk has not answered yet (L43). */
+bool parking_awaits_reservation(const struct core *c);
 /* Returns the flag `holds_nothing` of this node's heartbeats (Q5, L39). */
 bool parking_reports_holding_nothing(const struct core *c);
 /* Returns the enum group_state that this node's heartbeats report for the group (L36, U15c). */
 uint8_t parking_reported_state(const struct core *c, uint16_t group);
+
+/* ---- agent/core/group/reservation.c: the shared disks of a parked group (L43) ---- */
+/* Forgets all readings. Call this when the group is parked. */
+void reservation_reset(struct core *c, uint16_t group);
+/* Returns why the group's reserved disks rule out parking, or PARK_END_NONE. */
+enum park_end reservation_reason_to_stop(const struct core *c, uint16_t group);
+/* These two are for a parked group. */
+void reservation_send_readings(struct core *c, uint16_t group);
+ha_time reservation_next_deadline(const struct core *c, uint16_t group);
+void reservation_on_reading(struct core *c, const struct core_event *event);
+/* Whether the group uses no reserved disk, or is parked and has recent good readings of all. */
+bool reservation_contains_group(const struct core *c, uint16_t group);
+/* Like reservation_contains_group(), but the readings were sent in the installed view. */
+bool reservation_allows_resuming(const struct core *c, uint16_t group);
 
 /* ---- agent/core/group/group.c: this node's groups and their resources ---- */
 void group_init_all(struct core *c, const bool *orphans);
@@ -83,6 +99,8 @@ void group_on_resource_done(struct core *c, const struct core_event *event);
 void group_on_resource_lost(struct core *c, const struct core_event *event);
 void group_on_upgrade(struct core *c, const struct core_event *event);
 void group_time_out_operations(struct core *c);
+/* Stops a parked group (L30). `text` may be NULL, or replaces the usual text for `reason`. */
+void group_end_parking(struct core *c, uint16_t group, enum park_end reason, const char *text);
 /*
  * Marks the group as failed here. All its resources are stopped, and the coordinator places the
  * group elsewhere (G6). `resource` is the resource that failed, or UINT16_MAX. `cause` is

@@ -43,6 +43,7 @@ void core_get_self_info(const struct core *c, ha_time now, struct core_self_info
 		.lease_by_even_split = c->lease.by_even_split,
 		.holds_nothing = node_local_groups_offline(c),
 		.offline_or_contained = parking_all_offline_or_contained(c),
+		.awaits_reservation = parking_awaits_reservation(c),
 		.invariant_violated = c->invariant_violated,
 		.even_split = local_hb(c)->installed.epoch &&
 			      votes_is_fencing_split(c, local_hb(c)->proposed) &&

@@ -213,6 +213,14 @@ struct peer {
  */
 enum final_progress { FINAL_OPEN, FINAL_NOT_TAKEN, FINAL_TAKEN };
 
+/* The readings of a disk's reservation since its group was parked (L43). */
+struct reservation_reading {
+	bool pending;
+	/* When the last reading was sent, and the last good one; ZERO: there was none. */
+	ha_time sent_at, confirmed_at;
+	uint64_t sent_epoch, confirmed_epoch; /* the installed view at those times; 0: none */
+};
+
 struct resource {
 	uint8_t state;	   /* enum resource_state */
 	uint8_t unmanaged; /* enum unmanaged_state, while OFFLINE (G22) */
@@ -259,6 +267,7 @@ struct resource {
 	ha_time started;    /* start time of `operation` */
 	/* deadline of `operation`, or time of the next retry of a failed stop */
 	ha_time deadline;
+	struct reservation_reading reading;
 };
 
 /*

@@ -330,6 +330,9 @@ static void execute_core_action(struct agent *agent, const struct core_action *a
 	case CORE_ACTION_PROBE_CANCEL:
 		resources_cancel_probe(agent->resources, action);
 		break;
+	case CORE_ACTION_READ_RESERVATION:
+		resources_read_reservation(agent->resources, action);
+		break;
 	case CORE_ACTION_PING:
 		arbiters_send_control_ping(agent->arbiters, action->ping.operation);
 		break;

@@ -273,6 +273,12 @@ static void collect_group_health(const struct request_context *req, uint16_t g)
 				   fact->state == GROUP_OFFLINE;
 }
 
+/* A node that has parked the group keeps feeding its watchdog (L43). */
+static bool is_reset_by_watchdog(const struct config *config, uint16_t group)
+{
+	return config_watchdog_enforces(config) && !config_parks_group(config, group);
+}
+
 /*
  * Returns the nodes that may still try to write to the shared disk, and are blocked only by a SCSI
  * reservation (E16). The reservation may belong to the resource itself, or to a fence device that
@@ -303,7 +309,7 @@ static node_mask find_possible_disk_writers(const struct request_context *req, u
 			found |= state == RESOURCE_STOP_FAILED ? node_bit(n) : 0;
 		else if ((!down_implies_stopped(peer.down_confirmation) ||
 			  peer.down_confirmation == DOWN_STORAGE_FENCED) &&
-			 !config_watchdog_enforces(req->config))
+			 !is_reset_by_watchdog(req->config, r->group))
 			found |= node_bit(n);
 	}
 	return found;

@@ -170,6 +170,17 @@ static bool is_group_running_on(const struct simulator *sim, uint8_t node, uint1
 	return info.state == GROUP_ONLINE && info.current == node;
 }
 
+/* The storage is assumed to answer at once, and to keep its reservations (L43). */
+static void confirm_reservation(struct simulator *sim, uint8_t node, const struct core_action *a)
+{
+	struct core_event event = {.type = CORE_EVENT_RESERVATION,
+				   .reservation = {.resource = a->reservation.resource,
+						   .held = true,
+						   .sent_at = a->reservation.sent_at}};
+
+	(void)schedule_event(sim, node, &event, 0);
+}
+
 /*
  * Schedules the result of a probe for a group's floating IPs. The probe is answered if another node
  * runs the group and neither node is isolated.
@@ -330,6 +341,9 @@ static bool execute_core_action(struct simulator *sim, uint8_t node, const struc
 	case CORE_ACTION_SEND:
 		send_heartbeat(sim, node);
 		simulate_arbiter_ping(sim, node, 0);
+		break;
+	case CORE_ACTION_READ_RESERVATION:
+		confirm_reservation(sim, node, a);
 		break;
 	case CORE_ACTION_PING:
 		simulate_arbiter_ping(sim, node, a->ping.operation);

@@ -1227,49 +1227,86 @@ static bool check_device_readable(struct mount_op *op)
 	return r >= 0;
 }
 
-enum mount_result mount_check_health(const struct mount_spec *spec, bool read,
-				     char errmsg[static MOUNT_ERRMSG_SIZE])
+/* Checks that the file system is mounted, reserved and writable. `update` is as for E34. */
+static enum mount_result check_mount(struct mount_op *op, bool update)
 {
-	_cleanup_(mount_op_free) struct mount_op op = {.spec = spec, .errmsg = errmsg};
+	const struct mount_spec *spec = op->spec;
 	enum scsi_pr_result ours;
 	struct libmnt_fs *fs;
 
-	errmsg[0] = '\0';
-	if (!load_mounts_and_device(&op))
+	op->errmsg[0] = '\0';
+	if (!load_mounts_and_device(op))
 		return MOUNT_FAILED;
-	fs = find_mount_at_target(&op);
+	fs = find_mount_at_target(op);
 	/*
 	 * The file system is mounted but its device path is missing. Perhaps udev has only removed
 	 * the link.
 	 */
-	if (fs && (!op.device || access(op.device, F_OK) < 0)) {
-		free(op.device);
-		op.device = strdup(mnt_fs_get_source(fs));
+	if (fs && (!op->device || access(op->device, F_OK) < 0)) {
+		free(op->device);
+		op->device = strdup(mnt_fs_get_source(fs));
 	}
-	if (!fs || !is_mount_of_our_device(&op, fs)) {
-		set_errmsg(&op, "it is not mounted");
+	if (!fs || !is_mount_of_our_device(op, fs)) {
+		set_errmsg(op, "it is not mounted");
 		return MOUNT_GONE;
 	}
-	if (is_our_mount_hidden(&op)) {
-		set_errmsg(&op, "another mount hides it");
+	if (is_our_mount_hidden(op)) {
+		set_errmsg(op, "another mount hides it");
 		return MOUNT_GONE;
 	}
-	ours = check_reservations(&op, true);
+	ours = check_reservations(op, update);
 	if (ours != SCSI_PR_OK)
 		return ours == SCSI_PR_TAKEN ? MOUNT_GONE : MOUNT_FAILED;
 	if (has_gone_read_only(spec, fs)) {
-		set_errmsg(&op,
-			   "the file system has become read-only, possibly after a disk error");
+		set_errmsg(op, "the file system has become read-only, possibly after a disk error");
 		return MOUNT_GONE;
 	}
 	if (is_filesystem_shut_down(spec->mount_point)) {
-		set_errmsg(&op, "the file system has shut down, possibly after a disk error");
+		set_errmsg(op, "the file system has shut down, possibly after a disk error");
 		return MOUNT_GONE;
 	}
-	return read && !check_device_readable(&op) ? MOUNT_GONE : MOUNT_DONE;
+	return MOUNT_DONE;
 }
 
-enum mount_result mount_test_reservation(const struct mount_spec *spec,
+enum mount_result mount_check_health(const struct mount_spec *spec, bool read,
+				     char errmsg[static MOUNT_ERRMSG_SIZE])
+{
+	_cleanup_(mount_op_free) struct mount_op op = {.spec = spec, .errmsg = errmsg};
+	enum mount_result r = check_mount(&op, true);
+
+	return r == MOUNT_DONE && read && !check_device_readable(&op) ? MOUNT_GONE : r;
+}
+
+enum mount_result mount_check_held(const struct mount_spec *spec,
+				   char errmsg[static MOUNT_ERRMSG_SIZE])
+{
+	_cleanup_(mount_op_free) struct mount_op op = {.spec = spec, .errmsg = errmsg};
+	enum mount_result r = check_mount(&op, false);
+
+	if (r != MOUNT_DONE)
+		return r;
+	if (!op.record.node.cluster || !*op.record.node.cluster) {
+		set_errmsg(&op, "its disk was mounted without a reservation");
+		return MOUNT_FAILED;
+	}
+	return disk_list_add_backing(&op.disks, op.device, errmsg) >= 0 &&
+			       scsi_pr_check_persistent(&op.disks, errmsg) == SCSI_PR_OK
+		       ? MOUNT_DONE
+		       : MOUNT_FAILED;
+}
+
+enum mount_result mount_flush(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
+{
+	_cleanup_(mount_op_free) struct mount_op op = {.spec = spec, .errmsg = errmsg};
+	_cleanup_close_ int fd = open(spec->mount_point, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (fd >= 0 && syncfs(fd) == 0)
+		return MOUNT_DONE;
+	set_errmsg(&op, "cannot flush the file system: %s", strerror(errno));
+	return MOUNT_FAILED;
+}
+
+enum mount_result mount_test_reservation(const struct mount_spec *spec, bool persistence,
 					 char errmsg[static MOUNT_ERRMSG_SIZE])
 {
 	_cleanup_(mount_op_free) struct mount_op op = {.spec = spec, .errmsg = errmsg};
@@ -1280,7 +1317,10 @@ enum mount_result mount_test_reservation(const struct mount_spec *spec,
 		errmsg[0] = '\0';
 		return MOUNT_GONE;
 	}
-	return scsi_pr_test_support(&op.disks, errmsg) == SCSI_PR_OK ? MOUNT_DONE : MOUNT_FAILED;
+	enum scsi_pr_result r = persistence ? scsi_pr_test_persistence(&op.disks, errmsg)
+					    : scsi_pr_test_support(&op.disks, errmsg);
+
+	return r == SCSI_PR_OK ? MOUNT_DONE : MOUNT_FAILED;
 }
 
 /* ---- waiting for a change of mounts ---- */

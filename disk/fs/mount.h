@@ -65,8 +65,11 @@ enum mount_result mount_stop(const struct mount_spec *spec, char errmsg[static M
  */
 enum mount_result mount_fail_queued_io(const struct mount_spec *spec,
 				       char errmsg[static MOUNT_ERRMSG_SIZE]);
-/* Tests whether the disks can be reserved. Returns MOUNT_GONE if they are not attached here. */
-enum mount_result mount_test_reservation(const struct mount_spec *spec,
+/*
+ * Tests whether the disks can be reserved or, with `persistence`, whether they keep a reservation
+ * through a power loss. Returns MOUNT_GONE if they are not attached here.
+ */
+enum mount_result mount_test_reservation(const struct mount_spec *spec, bool persistence,
 					 char errmsg[static MOUNT_ERRMSG_SIZE]);
 /*
  * Probes whether this node has the file system mounted. Returns MOUNT_IN_USE if it was mounted
@@ -79,6 +82,15 @@ enum mount_result mount_probe(const struct mount_spec *spec, char errmsg[static 
  */
 enum mount_result mount_check_health(const struct mount_spec *spec, bool read,
 				     char errmsg[static MOUNT_ERRMSG_SIZE]);
+
+/*
+ * Checks the mount of a parked group, and changes nothing. The disks must be reserved for this
+ * node, and the reservations must persist through a power loss (L43).
+ */
+enum mount_result mount_check_held(const struct mount_spec *spec,
+				   char errmsg[static MOUNT_ERRMSG_SIZE]);
+/* Writes the page cache of the file system to its disks. */
+enum mount_result mount_flush(const struct mount_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE]);
 
 /*
  * Waits until a block device is mounted or unmounted. `old_hash` is the hash of the mount table

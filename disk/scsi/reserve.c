@@ -8,6 +8,7 @@
  */
 #include "disk/scsi/backing.h"
 #include "disk/scsi/scsi.h"
+#include "disk/scsi/sysfs.h"
 
 #include "lib/util/errmsg.h"
 
@@ -19,6 +20,7 @@
 #define REPEATS_MAX 7 /* limit on repeating a command that has no effect; the attempts take 6.3 s */
 #define PAUSE_MS    100U /* pause after the first attempt; it doubles with each further one */
 #define REPAIRS_MAX 3
+#define APTPL_TRIES 3
 
 static uint64_t local_node_key(const struct scsi_pr_node *node)
 {
@@ -130,6 +132,22 @@ static int open_and_read_reservation(struct pr_operation *op)
 }
 
 /*
+ * Some disks reject APTPL, the flag that keeps a key across a power loss, so every second attempt
+ * is made without it. That ends the persistence for the whole disk. A disk that supports it
+ * therefore gets several attempts with the flag first, in case the failure is transient (E7).
+ */
+static bool should_request_aptpl(struct pr_operation *op)
+{
+	struct scsi_pr_persistence persistence;
+	char ignored[DISK_ERRMSG_SIZE];
+
+	return op->repeats % 2 == 0 ||
+	       (op->repeats < APTPL_TRIES &&
+		scsi_read_pr_persistence(&op->disk, &persistence, ignored) == 0 &&
+		persistence.capable);
+}
+
+/*
  * Sends a reservation command and reads the disk's reservation state back. Returns -EIO if repeated
  * attempts have no effect, or if the disk does not respond.
  */
@@ -147,11 +165,7 @@ static int send_command_and_reread(struct pr_operation *op, struct scsi_pr_comma
 	pause = (struct timespec){.tv_sec = ms / 1000, .tv_nsec = ms % 1000 * 1000000L};
 	(void)nanosleep(&pause, NULL);
 	op->last = cmd;
-	/*
-	 * Some disks reject APTPL, the flag that keeps a key across a power loss, so every second
-	 * attempt is made without it (E7).
-	 */
-	cmd.aptpl = cmd.action == SCSI_REGISTER && cmd.action_key && op->repeats % 2 == 0;
+	cmd.aptpl = cmd.action == SCSI_REGISTER && cmd.action_key && should_request_aptpl(op);
 	op->repeats++;
 	(void)snprintf(op->error, sizeof op->error, "%s: reservation commands are ignored",
 		       op->disk.path);
@@ -498,6 +512,44 @@ enum scsi_pr_result scsi_pr_acquire(const struct disk_list *disks, const struct 
 				    char errmsg[static DISK_ERRMSG_SIZE])
 {
 	return apply_to_each_disk(reserve_disk, disks, node, NULL, errmsg);
+}
+
+static enum scsi_pr_result check_disk_persistence(struct pr_operation *op, bool active)
+{
+	struct scsi_pr_persistence persistence;
+	char label[SYSFS_TEXT_SIZE];
+
+	if (scsi_open(op->name, &op->disk, op->errmsg) < 0 ||
+	    scsi_read_pr_persistence(&op->disk, &persistence, op->errmsg) < 0)
+		return SCSI_PR_FAILED;
+	if (active ? persistence.active : persistence.capable)
+		return SCSI_PR_OK;
+	(void)snprintf(op->errmsg, DISK_ERRMSG_SIZE,
+		       "disk %.32s does not keep reservations through a power loss (APTPL)",
+		       sysfs_display_name(op->name, label));
+	return SCSI_PR_FAILED;
+}
+
+static enum scsi_pr_result check_disk_persists(struct pr_operation *op)
+{
+	return check_disk_persistence(op, true);
+}
+
+static enum scsi_pr_result check_disk_can_persist(struct pr_operation *op)
+{
+	return check_disk_persistence(op, false);
+}
+
+enum scsi_pr_result scsi_pr_check_persistent(const struct disk_list *disks,
+					     char errmsg[static DISK_ERRMSG_SIZE])
+{
+	return apply_to_each_disk(check_disk_persists, disks, NULL, NULL, errmsg);
+}
+
+enum scsi_pr_result scsi_pr_test_persistence(const struct disk_list *disks,
+					     char errmsg[static DISK_ERRMSG_SIZE])
+{
+	return apply_to_each_disk(check_disk_can_persist, disks, NULL, NULL, errmsg);
 }
 
 enum scsi_pr_result scsi_pr_check_held(const struct disk_list *disks,

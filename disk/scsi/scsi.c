@@ -21,9 +21,10 @@
 #include <sys/ioctl.h>
 #include <time.h>
 
-#define COMMAND_READ	 0x5e /* PERSISTENT RESERVE IN */
-#define READ_KEYS	 0
-#define READ_RESERVATION 1
+#define COMMAND_READ	    0x5e /* PERSISTENT RESERVE IN */
+#define READ_KEYS	    0
+#define READ_RESERVATION    1
+#define REPORT_CAPABILITIES 2
 /* Size of the header of a reply, which holds the generation and the number of bytes that follow. */
 #define HEADER_SIZE	      8
 #define REPLY_SIZE	      (HEADER_SIZE + 8 * SCSI_KEYS_MAX)
@@ -130,15 +131,11 @@ static int send_pr_in(int fd, int service_action, uint8_t *ret)
 	return status;
 }
 
-/*
- * Sends PERSISTENT RESERVE IN, and repeats it after transient failures. Returns the number of bytes
- * in the reply after its header, or -errno.
- */
+/* Sends PERSISTENT RESERVE IN, and repeats it after transient failures. Returns 0 or -errno. */
 static int send_pr_in_with_retries(const struct scsi_disk *disk, int service_action, uint8_t *ret,
 				   char errmsg[DISK_ERRMSG_SIZE])
 {
 	const struct timespec pause = {.tv_nsec = PAUSE_NS};
-	uint32_t n;
 	int status = 0, losses = disk->multipath ? LOST_MAX : 1;
 
 	for (int i = 0; i < TRIES; i++) {
@@ -148,9 +145,19 @@ static int send_pr_in_with_retries(const struct scsi_disk *disk, int service_act
 			break;
 		(void)nanosleep(&pause, NULL);
 	}
-	if (status != 0)
-		return format_scsi_error(disk, status, errmsg);
-	n = sg_get_unaligned_be32(ret + 4);
+	return status == 0 ? 0 : format_scsi_error(disk, status, errmsg);
+}
+
+/* Reads the keys or the reservation. Returns the number of bytes after the header, or -errno. */
+static int read_pr_list(const struct scsi_disk *disk, int service_action, uint8_t *ret,
+			char errmsg[DISK_ERRMSG_SIZE])
+{
+	int r = send_pr_in_with_retries(disk, service_action, ret, errmsg);
+
+	if (r < 0)
+		return r;
+	uint32_t n = sg_get_unaligned_be32(ret + 4);
+
 	return n <= REPLY_SIZE - HEADER_SIZE
 		       ? (int)n
 		       : set_errmsg(errmsg, DISK_ERRMSG_SIZE, -EIO,
@@ -165,18 +172,29 @@ int scsi_read_pr_state(const struct scsi_disk *disk, bool keys, struct scsi_pr_s
 		       char errmsg[static DISK_ERRMSG_SIZE])
 {
 	uint8_t reply[REPLY_SIZE];
-	int n = keys ? send_pr_in_with_retries(disk, READ_KEYS, reply, errmsg) : 0;
+	int n = keys ? read_pr_list(disk, READ_KEYS, reply, errmsg) : 0;
 
 	*ret = (struct scsi_pr_state){0};
 	for (int i = 0; i + 8 <= n; i += 8)
 		ret->key[ret->n++] = sg_get_unaligned_be64(reply + HEADER_SIZE + i);
 	if (n >= 0)
-		n = send_pr_in_with_retries(disk, READ_RESERVATION, reply, errmsg);
+		n = read_pr_list(disk, READ_RESERVATION, reply, errmsg);
 	if (n >= RESERVATION_SIZE) {
 		ret->holder = sg_get_unaligned_be64(reply + HEADER_SIZE);
 		ret->type = reply[HEADER_SIZE + 13] & 15;
 	}
 	return n < 0 ? n : 0;
+}
+
+int scsi_read_pr_persistence(const struct scsi_disk *disk, struct scsi_pr_persistence *ret,
+			     char errmsg[static DISK_ERRMSG_SIZE])
+{
+	uint8_t reply[REPLY_SIZE];
+	int r = send_pr_in_with_retries(disk, REPORT_CAPABILITIES, reply, errmsg);
+
+	*ret = (struct scsi_pr_persistence){.capable = r == 0 && reply[2] & 1,
+					    .active = r == 0 && reply[3] & 1};
+	return r == -EOPNOTSUPP ? 0 : r;
 }
 
 /* ---- commands ---- */

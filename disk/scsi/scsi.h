@@ -35,6 +35,16 @@ _must_check_ int scsi_read_pr_state(const struct scsi_disk *disk, bool keys,
 				    struct scsi_pr_state *ret,
 				    char errmsg[static DISK_ERRMSG_SIZE]);
 
+/* Whether registrations and the reservation persist through a power loss (APTPL). */
+struct scsi_pr_persistence {
+	bool capable; /* PTPL_C: the disk supports it */
+	bool active;  /* PTPL_A: the last registration has asked for it */
+};
+/* A disk without REPORT CAPABILITIES is not capable. Returns 0, or -errno and `errmsg`. */
+_must_check_ int scsi_read_pr_persistence(const struct scsi_disk *disk,
+					  struct scsi_pr_persistence *ret,
+					  char errmsg[static DISK_ERRMSG_SIZE]);
+
 enum scsi_pr_action {
 	SCSI_RESERVE = 1,
 	/* PREEMPT AND ABORT: unregisters `action_key` and aborts its pending commands */

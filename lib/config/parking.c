@@ -83,7 +83,10 @@ const char *config_find_parking_obstacle(const struct config *config, uint16_t g
 		return has_paired_volume(config, group) ? "a volume is paired with another site"
 							: NULL;
 	(void)snprintf(text, CONFIG_OBSTACLE_SIZE,
-		       "resource %s is not blocked while its node has no quorum", r->name);
+		       r->type == &resource_disk
+			       ? "shared disk %s has no SCSI reservation"
+			       : "resource %s is not blocked while its node has no quorum",
+		       r->name);
 	return text;
 }
 
@@ -100,9 +103,13 @@ bool config_can_park_group(const struct config *config, uint16_t group)
 	return !config_find_parking_obstacle(config, group, text);
 }
 
+bool config_parks_group(const struct config *config, uint16_t group)
+{
+	return config->groups[group].park_timeout_us && config_can_park_group(config, group);
+}
+
 bool config_filters_primary(const struct config *config, const struct resource_config *resource)
 {
 	return resource_is_filtered_while_promoted(resource) &&
-	       config->groups[resource->group].park_timeout_us &&
-	       config_can_park_group(config, resource->group);
+	       config_parks_group(config, resource->group);
 }

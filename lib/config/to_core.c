@@ -201,9 +201,10 @@ static void objects_to_core(const struct config *config, struct core_config *ret
 		ret->resources[i].recheck = choose_recheck(&config->resources[i]);
 		ret->resources[i].restart_if_found =
 			config->resources[i].isolated && !config->resources[i].type->get_unit;
-		ret->resources[i].reset_if_blocking =
-			resource_uses_reservation(&config->resources[i]) &&
-			config->watchdog.device && config->resources[i].stop_final == FINAL_NONE;
+		ret->resources[i].reserved = resource_uses_reservation(&config->resources[i]);
+		ret->resources[i].reset_if_blocking = ret->resources[i].reserved &&
+						      config->watchdog.device &&
+						      config->resources[i].stop_final == FINAL_NONE;
 	}
 	config_derive_purposes(config, ret);
 	for (uint16_t i = 0; i < config->n_monitors; i++)

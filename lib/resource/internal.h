@@ -65,7 +65,12 @@ struct probe_history {
 	ha_time inconclusive_since;
 };
 
-/* The local state of a clone, a resource that runs on all nodes of its group. */
+/* The jobs of a reserved disk whose group is parked (reservation.c). */
+struct reservation_jobs {
+	uint32_t reading, flush; /* job IDs; 0: none */
+	ha_time sent_at;	 /* of the core's request for `reading` */
+};
+
 /* The lease filter of a promoted instance (primary_filter.c). */
 struct primary_filter {
 	bool wanted;
@@ -76,6 +81,7 @@ struct primary_filter {
 	ha_time due; /* of the next job */
 };
 
+/* The local state of a clone, a resource that runs on all nodes of its group. */
 struct clone_state {
 	struct clone_instance instance;
 	struct primary_filter filter;
@@ -156,8 +162,9 @@ struct resources {
 	uint8_t monitor_trust[RESOURCES_MAX]; /* enum monitor_trust, by resource number */
 	/* By resource number: hash of the text of the probe that found it; 0: not found. */
 	uint64_t findings[RESOURCES_MAX];
-	struct probe_history probe_history[RESOURCES_MAX]; /* by resource number */
-	struct instance_life lives[RESOURCES_MAX];	   /* by resource number */
+	struct probe_history probe_history[RESOURCES_MAX];   /* by resource number */
+	struct instance_life lives[RESOURCES_MAX];	     /* by resource number */
+	struct reservation_jobs reservations[RESOURCES_MAX]; /* by resource number */
 	bool logged_no_cgroups;
 	struct unmanaged_scan *unmanaged;
 	sd_event_source *probe_timer;	/* NULL while no probe waits for its repetition */

@@ -3,6 +3,7 @@
 
 Import this module before vm_service: it selects the image and the network namespace.
 """
+import contextlib
 import glob
 import hashlib
 import json
@@ -46,11 +47,12 @@ agent = { watchdog = { device = "/dev/watchdog0"; }; };
 nodes = ( { name = "vm1"; links = [ "10.77.0.1", "10.78.0.1" ]; },
           { name = "vm2"; links = [ "10.77.0.2", "10.78.0.2" ]; } );
 """
-GROUP = """{ name = "%(name)s"; failover_limit = 0; resources = (
+GROUP = """{ name = "%(name)s"; failover_limit = 0; %(parking)s resources = (
   { type = "fip"; name = "%(name)s-ip"; address = "%(address)s/24"; },
   { type = "disk"; name = "%(name)s-disk"; %(disk)s
     mount_point = "/srv/%(name)s"; reservation = true; },
   { type = "systemd"; name = "%(name)s-ledger"; unit = "ledger-%(name)s.service";
+    isolate_on_quorum_loss = true;
     depends = [ "%(name)s-ip", "%(name)s-disk" ]; } ); }"""
 UNIT = '[Service]\nExecStart=/usr/local/sbin/ledger /srv/%s %s 500\n'
 
@@ -83,6 +85,27 @@ def lose_paths(i, paths=PATHS):
 def restore_paths(i, paths=PATHS):
     change_filter('add', i, paths)  # add first, because deleting an absent element is an error
     change_filter('delete', i, paths)
+
+
+def cut_heartbeats(verb='add'):
+    """Drops all packets between the two nodes, and none to the array or the clients."""
+    pairs = ', '.join(f'"vm{a}-{k}" . "vm{3 - a}-{k}"' for a in NODES for k in (0, 1))
+    lab.sh(lab.ns('nft') + [f'{verb} element bridge san lost {{ {pairs} }}'])
+
+
+@contextlib.contextmanager
+def without_quorum(*nodes):
+    """Separates the two nodes, and makes the quorum disk hang on `nodes`. Other LUNs still work."""
+    for i in nodes:
+        guest(i, f'dmsetup suspend --noflush --nolockfs lun{QUORUM_LUN}')
+    cut_heartbeats()
+    try:
+        yield
+    finally:
+        cut_heartbeats('delete')
+        for i in nodes:
+            lab.wait(i, 240)
+            guest(i, f'dmsetup resume lun{QUORUM_LUN}', check=False)
 
 
 def restart_target(forget=False, seconds=2):
@@ -204,8 +227,12 @@ def quorum_section():
     return re.search(r'^quorum_disk = .*?};', printed, re.M | re.S).group()
 
 
-def start_holdfast(groups=tuple(ADDRESS)):
-    text = ',\n'.join(GROUP % {'name': g, 'address': ADDRESS[g], 'disk': DISK[g]} for g in groups)
+def start_holdfast(groups=tuple(ADDRESS), park=True):
+    parking = 'park_timeout = "10min";' if park else ''
+    text = ',\n'.join(
+        GROUP % {'name': g, 'address': ADDRESS[g], 'disk': DISK[g], 'parking': parking}
+        for g in groups
+    )
     text = f'{CLUSTER}{quorum_section()}\ngroups = ( {text} );'
     map_nodes(lambda i: write(i, '/etc/holdfast/holdfast.conf', text))
     on_both('systemctl -q enable holdfast; sync -f /etc; systemctl start holdfast')

@@ -11,7 +11,7 @@
  * while its kernel keeps running. With WATCHDOG, such a node is reset before its lease counts as
  * expired (W3).
  *
- * With PARK, node 0 may park its group as docs/design/continuity.md proposes. It keeps writing, and
+ * With PARK, node 0 may park its group (docs/design/parking.md, L43). It keeps writing, and
  * the other nodes may take the disk at any time until a view keeps it as the owner. The model also
  * checks that the group never resumes after another node has mounted the disk.
  */
@@ -60,8 +60,8 @@ byte reading;
 #define DRAINED (!queued[i])
 #endif
 
-/* Where the takeover waits for watchdogs, only a disk whose reservations persist is parked. */
-#if defined(WATCHDOG) && defined(FORGET) && !defined(MUTANT_PARKS_VOLATILE)
+/* Only a disk whose reservations persist is parked. */
+#if defined(FORGET) && !defined(MUTANT_PARKS_VOLATILE)
 #define MAY_PARK false
 #else
 #define MAY_PARK true

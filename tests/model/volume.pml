@@ -6,7 +6,7 @@
  * here the record is a single variable that nodes see with a delay. The model assumes no
  * cooperation from a previous owner: its daemon may freeze forever while its kernel keeps running.
  *
- * PARK adds the parked owner of docs/design/continuity.md. No step depends on vouching, which
+ * PARK adds the parked owner (docs/design/parking.md, L38). No step depends on vouching, which
  * parking.pml checks, so the volume record alone must protect the data.
  */
 

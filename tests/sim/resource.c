@@ -186,6 +186,7 @@ void sim_resource_on_logged_event(struct world *w, struct node *n, const struct 
 {
 	if (e->id == EVENT_LEASE_VALID)
 		check_new_lease(w, n);
+	sim_reservation_on_logged_event(w, n, e);
 	for (uint16_t r = 0; w->s->by_hand && r < n->config.n_resources; r++) {
 		const struct core_resource_config *config = &n->config.resources[r];
 
@@ -322,6 +323,8 @@ void sim_resource_start_op(struct world *w, struct node *n, const struct core_ac
 					       n->config.resources[index].name);
 		w->stats.starts++;
 		r->excused = late;
+		if (n->config.resources[index].reserved)
+			sim_reservation_take(w, n, index);
 		sim_resource_set_running(w, n, index, true);
 		if (sim_resource_is_serving(w, n, index))
 			supersede_other_instances(w, n, n->config.resources[index].group);

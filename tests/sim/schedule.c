@@ -547,6 +547,7 @@ static void add_parking(struct schedule *s)
 			s->config.groups[i].failover_delay_us = rng_range_log(&rng, t / 4, 12 * t);
 	for (uint16_t i = 0; s->config.arbiter && i < s->config.n_groups; i++)
 		s->config.groups[i].failover_delay_us = 0;
+	schedule_add_reservations(s);
 }
 
 void schedule_generate(const struct schedule_options *options, struct schedule *ret)

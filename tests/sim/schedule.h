@@ -308,6 +308,7 @@ void schedule_add_operations(struct schedule *s);
 void schedule_add_bpf_faults(struct schedule *s, bool focused);
 void schedule_add_offload(struct schedule *s);
 void schedule_add_client_link_faults(struct schedule *s);
+void schedule_add_reservations(struct schedule *s);
 void schedule_add_clones(struct schedule *s);
 void schedule_add_member_changes(struct schedule *s);
 /*

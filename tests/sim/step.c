@@ -167,6 +167,9 @@ static void execute_action(struct world *w, struct node *n, const struct core_ac
 	case CORE_ACTION_PROBE_CANCEL:
 		sim_arbiter_cancel_probe(w, n, a->address_probe.operation);
 		break;
+	case CORE_ACTION_READ_RESERVATION:
+		sim_reservation_send_reading(w, n, a);
+		break;
 	case CORE_ACTION_PING:
 		sim_arbiter_send_ping(w, n, a->ping.operation);
 		break;
@@ -344,6 +347,8 @@ static void run_core_step(struct world *w, struct node *n, const struct core_eve
 		world_report_violation(w, "bound", "n%u does not come to rest", n->id);
 	step_core_and_check(w, n, event, &w->actions);
 	execute_step_actions(w, n, (struct post_step_actions){0});
+	if (n->core && !n->interrupted)
+		sim_reservation_check_watchdog(w, n);
 }
 
 /*

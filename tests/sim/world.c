@@ -263,6 +263,9 @@ static void dispatch_event(struct world *w, const struct sim_event *e)
 	case SIM_EVENT_OP_DONE:
 		sim_resource_complete_op(w, n, e->a, e->b);
 		break;
+	case SIM_EVENT_RESERVATION:
+		sim_reservation_answer(w, n, e->a, e->b);
+		break;
 	case SIM_EVENT_BY_HAND:
 		sim_resource_work_by_hand(w, n, e->a);
 		break;

@@ -51,6 +51,7 @@ enum sim_event_type {
 	SIM_EVENT_PROBE,   /* a BPF probe or its reply */
 	SIM_EVENT_OP_DONE, /* a = operation, b = run ID */
 	SIM_EVENT_DISK_DONE,
+	SIM_EVENT_RESERVATION, /* a = resource, b = send time of the reading */
 	SIM_EVENT_FAULT_BEGIN, /* a = fault */
 	SIM_EVENT_FAULT_END,
 	SIM_EVENT_FLAP,
@@ -118,6 +119,9 @@ struct sim_resource {
 	uint8_t result;		/* planned result of the operation */
 	uint32_t operation;
 	uint64_t began_us, ended_us; /* start and end of the last operation, in local time */
+	/* For reservation.c. `*_in_view`: no view was installed after the reading was sent. */
+	bool holds_reservation, reading_is_good, reading_in_view, confirmed_in_view;
+	uint64_t reading_sent_us, confirmed_us; /* of the last and the last good reading; 0: none */
 };
 
 /*
@@ -441,6 +445,12 @@ void sim_resource_complete_probe(struct world *w, struct node *n, uint32_t resou
 void sim_resource_kill_op(struct world *w, struct node *n, uint32_t operation);
 void sim_resource_complete_op(struct world *w, struct node *n, uint32_t operation, uint64_t run_id);
 void sim_resource_inject_crash(struct world *w, struct node *n, uint32_t resource);
+void sim_reservation_take(struct world *w, struct node *n, unsigned int resource);
+void sim_reservation_send_reading(struct world *w, struct node *n,
+				  const struct core_action *action);
+void sim_reservation_answer(struct world *w, struct node *n, uint32_t resource, uint64_t sent_us);
+void sim_reservation_on_logged_event(struct world *w, struct node *n, const struct event *e);
+void sim_reservation_check_watchdog(struct world *w, const struct node *n);
 void sim_watchdog_arm(struct world *w, struct node *n);
 void sim_watchdog_on_timer(struct world *w, struct node *n);
 bool sim_resource_is_serving(const struct world *w, const struct node *n, unsigned int resource);

@@ -171,6 +171,15 @@ story a node whose groups are parked ignores a poison pill (B13)
 	reconnect n0 to the disk; wait 300ms
 	event GROUP_PARKED; no event POISON_PILL_RECEIVED; power[n0] = FINAL_NONE
 
+story a poison pill waits for the answer of a parked group's disk (B13, L43)
+	disk cluster of 2; configure disk_timeout_us=100ms stall_timeout_us=100ms; add kernels
+	give g0 park_timeout_us=1min; give r1 reserved=yes
+	boot all; within 3s g0 on n0; wait 500ms; clear events; set reservation_silent={n0}
+	cut n0 n1; cut all from the disk; wait 500ms
+	clear order[n0]; set order[n0].incarnation=n0.incarnation order[n0].by=n1
+	reconnect n0 to the disk; wait 300ms; n0.awaits_reservation; power[n0] = FINAL_NONE
+	set slow[n0]={r1}; wait 1s; event POISON_PILL_RECEIVED
+
 story a half waits only 2 s for the other half
 	for lost,survivor in n0,n1 n1,n0
 		a parkable group with failover_delay_us=0; cut n0 n1; cut all from the disk; wait 5s; power off $lost

@@ -190,6 +190,19 @@ static void execute_resource_action(struct world *w, uint8_t i, const struct cor
 	step(w, i, &e);
 }
 
+static void read_reservation(struct world *w, uint8_t i, const struct core_action *a)
+{
+	const struct core_event e = {.type = CORE_EVENT_RESERVATION,
+				     .reservation = {.resource = a->reservation.resource,
+						     .held = !node_mask_has(w->reservation_lost, i),
+						     .sent_at = a->reservation.sent_at}};
+
+	w->readings++;
+	w->reading_sent_us = a->reservation.sent_at.us;
+	if (!node_mask_has(w->reservation_silent, i))
+		step(w, i, &e);
+}
+
 void answer(struct world *w, uint8_t i, uint16_t resource, bool ok)
 {
 	struct core_event e = {.type = CORE_EVENT_RESOURCE_DONE};
@@ -486,6 +499,9 @@ static void execute_action(struct world *w, uint8_t i, const struct core_action 
 		break;
 	case CORE_ACTION_VOLUME:
 		w->directive[i] = a->volume;
+		break;
+	case CORE_ACTION_READ_RESERVATION:
+		read_reservation(w, i, a);
 		break;
 	case CORE_ACTION_MONITOR: /* Already executed in step(). */
 		break;

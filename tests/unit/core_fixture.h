@@ -79,6 +79,10 @@ struct world {
 	uint8_t misses[N_MAX]; /* Number of upcoming stops that fail. */
 	uint8_t slow[N_MAX];   /* Bit r: a stop of resource r stays pending. */
 	uint8_t slow_start[N_MAX];
+	/* The answers to readings of a reservation (L43). */
+	node_mask reservation_lost, reservation_silent;
+	uint64_t reading_sent_us; /* of the last reading on any node */
+	unsigned int readings;
 	uint32_t unanswered[N_MAX][8];
 	bool unanswered_start[N_MAX][8];
 	uint8_t power[N_MAX]; /* enum final_action of the latest CORE_ACTION_POWER */

@@ -49,6 +49,8 @@ struct target {
 	uint32_t generation;
 	bool unreachable;      /* No command reaches the target. */
 	bool no_aptpl;	       /* The target rejects APTPL (persistence through power loss). */
+	bool persists;	       /* The last registration has set APTPL. */
+	bool no_capabilities;  /* The target rejects REPORT CAPABILITIES. */
 	bool no_preempt_abort; /* Supports PREEMPT but not PREEMPT AND ABORT, like tgt. */
 	uint32_t length; /* Overrides the length field of every response; 0 for the true length. */
 	/* The remaining fields control the test. */
@@ -93,6 +95,7 @@ static int target_register(uint64_t new_key, bool persistent)
 {
 	if (persistent && target.no_aptpl)
 		return SG_LIB_CAT_ILLEGAL_REQ;
+	target.persists = persistent;
 	if (new_key)
 		target.key[target.host] = new_key;
 	else
@@ -226,6 +229,12 @@ static void target_fill_pr_in(struct sg_pt_base *command)
 	uint8_t *at = command->ret;
 	uint32_t n = 0;
 
+	if (command->action == 2) {
+		/* REPORT CAPABILITIES: the length, PTPL_C, TMV and PTPL_A, and the type mask. */
+		memcpy(at, (uint8_t[]){0, 8, !target.no_aptpl, 0x80 | target.persists, 0xea, 1}, 6);
+		command->n = 8;
+		return;
+	}
 	sg_put_unaligned_be32(target.generation, at);
 	for (int i = 0; command->action == 0 && i < TARGET_HOSTS; i++)
 		if (target.key[i]) {
@@ -252,6 +261,8 @@ int do_scsi_pt(struct sg_pt_base *command, int fd, int timeout_s, int verbose)
 
 	(void)fd, (void)timeout_s, (void)verbose;
 	command->category = categories[fault];
+	if (command->action == 2 && target.no_capabilities)
+		command->category = SG_LIB_CAT_ILLEGAL_REQ;
 	command->n = command->category ? -2 : -1;
 	if (!command->category && fault != FAULT_LOST)
 		target_fill_pr_in(command);

@@ -552,7 +552,7 @@ TEST(lost_reservation_is_not_retaken, setup, teardown)
 	target_reset();
 	v->node = (struct scsi_pr_node){
 		.cluster = "c", .name = "n1", .nodes = "n1,n2", .fenced = "", .epoch = 7};
-	assert_int_equal(mount_test_reservation(v, f->errmsg), MOUNT_DONE);
+	assert_int_equal(mount_test_reservation(v, false, f->errmsg), MOUNT_DONE);
 	assert_int_equal(start_mount(f), MOUNT_DONE);
 	assert_int_equal(target.key[0], scsi_pr_make_key("c", "n1", 7));
 	assert_int_equal(target.holder, 0);
@@ -603,6 +603,33 @@ TEST(lost_reservation_is_not_retaken, setup, teardown)
 	assert_int_equal(probe_mount(f), MOUNT_DONE);
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 	assert_int_equal(target.key[0], 0);
+}
+
+/* A parked group continues only with a reservation of this node that persists (L43). */
+TEST(parked_mount_needs_persistent_reservation, setup, teardown)
+{
+	struct fixture *f = *state;
+	struct mount_spec *v = &f->spec;
+
+	target_reset();
+	assert_int_equal(mount_check_held(v, f->errmsg), MOUNT_GONE);
+	assert_int_equal(mount_start(v, f->errmsg), MOUNT_DONE);
+	assert_int_equal(mount_check_held(v, f->errmsg), MOUNT_FAILED);
+	assert_int_equal(mount_stop(v, f->errmsg), MOUNT_DONE);
+
+	v->node = (struct scsi_pr_node){"c", "n1", 1, "n1,n2", ""};
+	assert_int_equal(mount_start(v, f->errmsg), MOUNT_DONE);
+	assert_int_equal(mount_check_held(v, f->errmsg), MOUNT_DONE);
+	assert_int_equal(mount_flush(v, f->errmsg), MOUNT_DONE);
+	target.persists = false;
+	assert_int_equal(mount_check_held(v, f->errmsg), MOUNT_FAILED);
+	assert_non_null(strstr(f->errmsg, "APTPL"));
+	target.persists = true;
+	target.key[1] = scsi_pr_make_key("c", "n2", 2);
+	target.holder = 1;
+	assert_int_equal(mount_check_held(v, f->errmsg), MOUNT_GONE);
+	assert_string_equal(f->errmsg, "n2 has taken the disk");
+	assert_int_equal(mount_stop(v, f->errmsg), MOUNT_DONE);
 }
 
 /*

@@ -305,6 +305,39 @@ TEST(fault_in_all_out_commands, setup)
 	assert_true(is_sole_holder(0));
 }
 
+TEST(persistence_is_read_from_the_disk, setup)
+{
+	assert_int_equal(scsi_pr_test_persistence(&disk, errmsg), SCSI_PR_OK);
+	assert_int_equal(scsi_pr_check_persistent(&disk, errmsg), SCSI_PR_FAILED);
+	assert_int_equal(reserve_as(0, 7), SCSI_PR_OK);
+	assert_int_equal(scsi_pr_check_persistent(&disk, errmsg), SCSI_PR_OK);
+	target.unreachable = true;
+	assert_int_equal(scsi_pr_check_persistent(&disk, errmsg), SCSI_PR_FAILED);
+	for (int old = 0; old < 2; old++) {
+		target_reset();
+		target.no_aptpl = true;
+		target.no_capabilities = old;
+		assert_int_equal(reserve_as(0, 7), SCSI_PR_OK);
+		assert_int_equal(scsi_pr_test_persistence(&disk, errmsg), SCSI_PR_FAILED);
+		assert_int_equal(scsi_pr_check_persistent(&disk, errmsg), SCSI_PR_FAILED);
+		assert_string_equal(
+			errmsg,
+			"disk null does not keep reservations through a power loss (APTPL)");
+	}
+}
+
+/* A registration without APTPL would end the persistence until the next start (E7). */
+TEST(transient_failure_keeps_persistence, setup)
+{
+	for (unsigned int at = 1; at < MAX_COMMANDS; at++) {
+		target_reset();
+		target.at = at;
+		target.fault = FAULT_ATTENTION;
+		assert_int_equal(reserve_as(0, 7), SCSI_PR_OK);
+		assert_true(target.persists);
+	}
+}
+
 /* ---- concurrent reservations ---- */
 
 struct competitor {

@@ -342,6 +342,26 @@ TEST(not_fed_without_lease, setup)
 	assert_true(would_have_reset());
 }
 
+/* The wait for a parked group's disk stops the feeding, but is no reason for an alarm (L43). */
+TEST(expiry_is_reported_only_when_decided, setup)
+{
+	const struct watchdog_input waiting = {.progress = true, .undecided = true};
+	struct watchdog_policy g;
+
+	open_watchdog(&g, 8);
+	advance_clock(3 * SECOND);
+	assert_int_equal(watchdog_policy_update(&g, &waiting), WATCHDOG_UNCHANGED);
+	assert_int_equal(watchdog_policy_update(&g, &waiting), WATCHDOG_UNCHANGED);
+	assert_int_equal(device.fed, 0);
+	assert_int_equal(run_policy(&g, true, true, 0), WATCHDOG_UNCHANGED);
+	assert_int_equal(device.fed, 1);
+
+	assert_int_equal(watchdog_policy_update(&g, &waiting), WATCHDOG_UNCHANGED);
+	assert_int_equal(run_policy(&g, true, false, 0), WATCHDOG_EXPIRING);
+	assert_int_equal(run_policy(&g, true, false, 0), WATCHDOG_UNCHANGED);
+	assert_int_equal(run_policy(&g, true, true, 0), WATCHDOG_FED_AGAIN);
+}
+
 /*
  * The daemon is descheduled between reading the clock and feeding the device, so it feeds after the
  * lease has ended. It must then shorten the timeout to the whole seconds that were left before that

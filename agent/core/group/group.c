@@ -344,7 +344,7 @@ static void log_maintenance_change(struct core *c, uint16_t group)
 	g->maintenance_logged = suspended;
 }
 
-static void stop_parked_group_if_needed(struct core *c, uint16_t group)
+void group_end_parking(struct core *c, uint16_t group, enum park_end reason, const char *text)
 {
 	static const char *const reasons[] = {
 		[PARK_END_UNASSIGNED] = "it is no longer assigned to this node",
@@ -355,14 +355,22 @@ static void stop_parked_group_if_needed(struct core *c, uint16_t group)
 		[PARK_END_CONFIG] = "the configuration has changed",
 		[PARK_END_DATA] = "its replica may no longer be the current one",
 		[PARK_END_COLOCATED] = "its suspended writes may hold up the stop of another group",
+		[PARK_END_RESERVATION] = "its shared disk does not answer",
 	};
+
+	core_set_event_text(core_log_group(c, EVENT_PARKING_ENDED, group, c->self, reason),
+			    text ? text : reasons[reason]);
+	set_group_goal(c, group, false);
+}
+
+static void update_parked_group(struct core *c, uint16_t group)
+{
 	enum park_end reason = parking_reason_to_stop(c, group);
 
-	if (!reason)
-		return;
-	core_set_event_text(core_log_group(c, EVENT_PARKING_ENDED, group, c->self, reason),
-			    reasons[reason]);
-	set_group_goal(c, group, false);
+	if (reason)
+		group_end_parking(c, group, reason, NULL);
+	else
+		reservation_send_readings(c, group);
 }
 
 static void update_group_goal(struct core *c, uint16_t group)
@@ -379,7 +387,7 @@ static void update_group_goal(struct core *c, uint16_t group)
 		g->released_at = HA_TIME_ZERO;
 	mark_resources_to_stop(c, group);
 	if (group_is_parked(g)) {
-		stop_parked_group_if_needed(c, group);
+		update_parked_group(c, group);
 	} else if (g->run && !may_keep_group(c, group)) {
 		set_group_goal(c, group, false);
 	} else if (!g->run && !g->urgent && has_lost_right_to_run(c, group)) {
@@ -1365,6 +1373,9 @@ static void publish_observed_state(struct core *c)
 
 		if (ha_time_before(c->now, g->parked_until))
 			c->groups.deadline = ha_time_min(c->groups.deadline, g->parked_until);
+		if (group_is_parked(g))
+			c->groups.deadline =
+				ha_time_min(c->groups.deadline, reservation_next_deadline(c, i));
 		if (keeps_real_report(c, i))
 			continue;
 		local->groups[i] = (struct group_observed){

@@ -87,7 +87,16 @@ static bool is_contained(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
 
-	return group_is_parked(g) || (g->was_parked && is_filtered(c, group));
+	return (group_is_parked(g) || (g->was_parked && is_filtered(c, group))) &&
+	       reservation_contains_group(c, group);
+}
+
+/* Whether the group is stopping or running, and depends on the watchdog for its end. */
+static bool is_exposed(const struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+
+	return g->state != GROUP_OFFLINE && !group_is_parked(g) && !is_contained(c, group);
 }
 
 /* A colocated group may use the volume. Its stop would then hang until the watchdog fires (L38). */
@@ -96,7 +105,7 @@ static bool holds_up_colocated_stop(const struct core *c, uint16_t group)
 	if (local_hb(c)->installed.epoch || !replicas_writes_are_suspended(c, group))
 		return false;
 	colocation_for_each (g, c, group)
-		if (c->groups.entries[g].state != GROUP_OFFLINE && !is_contained(c, g))
+		if (is_exposed(c, g))
 			return true;
 	return false;
 }
@@ -114,6 +123,9 @@ enum park_end parking_reason_to_stop(const struct core *c, uint16_t group)
 		return PARK_END_UNFILTERED;
 	if (!may_resources_wait(c, group))
 		return PARK_END_RESOURCE;
+	reason = reservation_reason_to_stop(c, group);
+	if (reason)
+		return reason;
 	if (is_record_of_installed_view(c, group) &&
 	    replicas_check_assignment(c, group) == REPLICAS_LOST)
 		return PARK_END_DATA;
@@ -141,6 +153,7 @@ void parking_on_lease_end(struct core *c)
 			continue;
 		g->parked_until = ha_time_add(c->now, timeout_us);
 		g->was_parked = true;
+		reservation_reset(c, i);
 		core_log_group(c, EVENT_GROUP_PARKED, i, c->self, timeout_us);
 	}
 }
@@ -175,7 +188,7 @@ static bool may_continue_with_lease(const struct core *c, uint16_t group)
 		return false;
 	if (!group_is_parked(g))
 		return !g->run && !reason_to_give_up(c, group);
-	return !parking_reason_to_stop(c, group) &&
+	return !parking_reason_to_stop(c, group) && reservation_allows_resuming(c, group) &&
 	       replicas_check_assignment(c, group) == REPLICAS_ASSIGNED;
 }
 
@@ -221,6 +234,14 @@ bool parking_all_offline_or_contained(const struct core *c)
 		if (c->groups.entries[g].state != GROUP_OFFLINE && !is_contained(c, g))
 			return false;
 	return true;
+}
+
+bool parking_awaits_reservation(const struct core *c)
+{
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+		if (is_exposed(c, g))
+			return false;
+	return !parking_all_offline_or_contained(c);
 }
 
 /*

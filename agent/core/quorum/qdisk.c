@@ -369,6 +369,7 @@ static bool must_obey_poison_pill(const struct core *c, uint8_t sender)
 	const struct peer *p = &c->peers[sender];
 
 	return !c->lease.valid && !parking_all_offline_or_contained(c) &&
+	       !parking_awaits_reservation(c) &&
 	       !(p->reachable && p->header.peer[c->self].reachable);
 }
 

@@ -242,6 +242,7 @@ void watchdog_feed_if_allowed(struct daemon_watchdog *watchdog, bool progress)
 		return;
 	core_get_self_info(watchdog->ctx->core, clock_boottime(), &self);
 	input.all_offline = self.offline_or_contained;
+	input.undecided = self.awaits_reservation;
 	input.lease_until = self.lease_valid ? self.may_run_until : HA_TIME_ZERO;
 	log_watchdog_change(watchdog, watchdog_policy_update(watchdog->policy, &input));
 }

@@ -183,10 +183,11 @@ enum watchdog_change watchdog_policy_update(struct watchdog_policy *policy,
 	if (!policy->armed || policy->final)
 		return WATCHDOG_UNCHANGED;
 	if (!input->all_offline && !ha_time_before(now, input->lease_until)) {
-		if (policy->expiring)
+		if (policy->expiring && !policy->unreported)
 			return WATCHDOG_UNCHANGED;
 		policy->expiring = true;
-		return WATCHDOG_EXPIRING;
+		policy->unreported = input->undecided;
+		return policy->unreported ? WATCHDOG_UNCHANGED : WATCHDOG_EXPIRING;
 	}
 	/*
 	 * Feed only while the core makes progress. After a lease expiry, a new lease is enough to
@@ -200,11 +201,12 @@ enum watchdog_change watchdog_policy_update(struct watchdog_policy *policy,
 		return WATCHDOG_DISARMED;
 	}
 	if (policy->expiring) {
+		bool unreported = policy->unreported;
 		enum watchdog_change change;
 
-		policy->expiring = false;
+		policy->expiring = policy->unreported = false;
 		change = feed_and_recheck_lease(policy, input);
-		return change == WATCHDOG_FAILING || change == WATCHDOG_EXPIRING
+		return unreported || change == WATCHDOG_FAILING || change == WATCHDOG_EXPIRING
 			       ? change
 			       : WATCHDOG_FED_AGAIN;
 	}

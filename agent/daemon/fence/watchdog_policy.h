@@ -18,6 +18,8 @@
 struct watchdog_input {
 	bool progress;	  /* the core has run since the last call and has no overdue deadline */
 	bool all_offline; /* every local group is OFFLINE */
+	/* `all_offline` will probably be true in a moment, so an expiry is not reported yet (L43). */
+	bool undecided;
 	ha_time lease_until;
 };
 
@@ -36,6 +38,7 @@ struct watchdog_policy {
 	ha_time (*clock)(void);
 	bool armed;
 	bool expiring;
+	bool unreported; /* with `expiring`: WATCHDOG_EXPIRING has not been returned yet */
 	bool final;
 	bool unwanted;
 	/* the configured timeout, and the longest acceptable one (0: no limit) */

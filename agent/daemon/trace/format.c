@@ -173,6 +173,7 @@ static void serialize_resource_config(struct codec *c, struct core_resource_conf
 	codec_bits_u8(c, &flags, 2, &r->replication);
 	codec_bits_u8(c, &flags, 2, &r->purpose);
 	codec_bit(c, &flags, &r->restart_if_found);
+	codec_bit(c, &flags, &r->reserved);
 	codec_bits_end(c, &flags);
 	codec_u8(c, &r->start_retries);
 	codec_u8(c, &r->stop_retries);
@@ -533,6 +534,9 @@ static const struct {
 	TRACED_FIELD(PREREQ, prereq.unreachable_us), TRACED_FIELD(PREREQ, prereq.text),
 	TRACED_FIELD(STORAGE, storage.group), TRACED_FIELD(STORAGE, storage.access),
 	TRACED_FIELD(STORAGE, storage.silent_us),
+	TRACED_FIELD(RESERVATION, reservation.resource),
+	TRACED_FIELD(RESERVATION, reservation.sent_at),
+	TRACED_FIELD(RESERVATION, reservation.held), TRACED_FIELD(RESERVATION, reservation.text),
 	TRACED_FIELD(UNMANAGED, unmanaged.resource), TRACED_FIELD(UNMANAGED, unmanaged.unmanaged),
 	TRACED_FIELD(UNMANAGED, unmanaged.text),
 	TRACED_FIELD(ARBITER, arbiter.asked), TRACED_FIELD(ARBITER, arbiter.operation),

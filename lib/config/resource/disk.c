@@ -230,11 +230,6 @@ static bool is_self_fencing(const struct resource_config *r)
 	return priv->reservation || disk_is_on_volume(priv);
 }
 
-static bool is_contained(const struct resource_config *r)
-{
-	return disk_is_on_volume(r->priv);
-}
-
 static bool uses_reservation(const struct resource_config *r)
 {
 	const struct disk_priv *priv = r->priv;
@@ -292,7 +287,7 @@ const struct resource_type resource_disk = {
 	.priv_size = sizeof(struct disk_priv),
 	.check = check_disk_config,
 	.is_self_fencing = is_self_fencing,
-	.is_contained = is_contained,
+	.is_contained = is_self_fencing,
 	.uses_reservation = uses_reservation,
 	.get_prerequisite = get_required_device,
 	.shared_disk = get_shared_disk,

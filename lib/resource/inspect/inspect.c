@@ -58,6 +58,12 @@ static void test_reservation(const struct config *config, const struct resource_
 
 	if (disk_helper_reports_failure(disk_build_argv(r, "test", config, NULL), errmsg))
 		config_warning(report, CONFIG_RESOURCE, r, "reservation: %s", errmsg);
+	else if (config_parks_group(config, r->group) &&
+		 disk_helper_reports_failure(disk_build_argv(r, "aptpl", config, NULL), errmsg))
+		config_warning(report, CONFIG_RESOURCE, r,
+			       "%s, so group \"%s\" is restarted after a network outage in spite "
+			       "of its park_timeout",
+			       errmsg, config->groups[r->group].name);
 }
 
 /*
