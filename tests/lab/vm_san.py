@@ -228,7 +228,7 @@ def quorum_section():
 
 
 def start_holdfast(groups=tuple(ADDRESS), park=True):
-    parking = 'park_timeout = "10min";' if park else ''
+    parking = 'park_timeout = "10m";' if park else ''
     text = ',\n'.join(
         GROUP % {'name': g, 'address': ADDRESS[g], 'disk': DISK[g], 'parking': parking}
         for g in groups
