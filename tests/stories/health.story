@@ -642,7 +642,7 @@ story the peer wrote to a volume standalone and is now absent
 	set v0.maybe_stale=yes; it is DOWN with "the replica on n0 may be stale, n1 may have newer data"
 	give v0 maybe_stale=no stale_us=180min
 	it is DOWN with "volume db: the replica on n0 is stale for 3 h, n1 has newer data. Start n1, \
-		or, if it is permanently lost: holdfast volume promote db n0 --accept-data-loss"
+		or, if that is impossible: holdfast volume promote db n0 --accept-data-loss"
 	the replicas are PARTIAL and UNKNOWN
 	it is DOWN with "the replica on n0 is incomplete for 3 h, n1 has newer data"
 	the replicas are PARTIAL and PARTIAL; give v0 database=yes desired.report_seq=1
@@ -673,14 +673,21 @@ story the disk of a replica was rolled back (U18)
 	a volume; the replicas are ROLLED_BACK and CONSISTENT
 	it is AT_RISK with "volume db is in use on n0, whose disk was rolled back"
 	only n1 has the data; n1 is out as UNREACHABLE; the replicas are ROLLED_BACK and UNKNOWN
-	it is DOWN with "Start n1, or, if it is permanently lost: holdfast volume promote db n0 "
+	it is DOWN with "Start n1, or, if that is impossible: holdfast volume promote db n0 "
 	only n0 has the data; it is DOWN with "no replica is known to have all acknowledged writes"
+
+story no data loss is suggested while the node with the newest data is about to return
+	a volume; only n1 has the data; the replicas are OUTDATED and CONSISTENT; set n1.usable=no
+	it is DOWN with "volume db waits for n1, which has the newest data but cannot run groups at"
+	set v0.maybe_stale=yes; it is DOWN with "waits for n1, which may have the newest data"
+	a volume; only n1 has the data; n1 is out as REACHABLE; the replicas are OUTDATED and UNKNOWN
+	it is DOWN with "volume db waits for n1, which has the newest data but cannot run groups at"
 
 story the newest data of a volume cannot be used
 	a volume; only n0 has the data; the replicas are FAILED and OUTDATED
 	set v0.problem[n0]="/dev/vg0/hfv-db is missing"
 	it is DOWN with "the newest data is on n0 and cannot be used: /dev/vg0/hfv-db is missing. \
-		If it is permanently lost: holdfast volume promote db n1 --accept-data-loss"
+		If that replica cannot be repaired: holdfast volume promote db n1 --accept-data-loss"
 	the replicas are UNKNOWN and UNKNOWN # the volume helper runs on no node
 	set v0.problem[n0]="DRBD is not installed" g0.blocked=GROUP_BLOCK_UNCHECKED
 	it is DOWN with "the newest data is on n0 and cannot be used: DRBD is not installed"

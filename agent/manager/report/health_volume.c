@@ -164,7 +164,7 @@ static void report_unusable_newest_data(const struct health_input *input,
 					uint8_t other, struct health_report *report)
 {
 	const char *problem = volume->problem[node];
-	char remedy[2 * NAME_SIZE + 96] = "";
+	char remedy[2 * NAME_SIZE + 128] = "";
 
 	if (volume->database && volume->on[node].replica_state == REPLICA_OUTDATED) {
 		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
@@ -182,10 +182,11 @@ static void report_unusable_newest_data(const struct health_input *input,
 		return;
 	}
 	if (other != NODE_NONE)
-		(void)snprintf(
-			remedy, sizeof remedy,
-			"\nIf it is permanently lost: holdfast %s promote %s %s --accept-data-loss",
-			get_cli_command_name(volume), volume->name, input->nodes[other].name);
+		(void)snprintf(remedy, sizeof remedy,
+			       "\nIf that replica cannot be repaired: holdfast %s promote %s %s "
+			       "--accept-data-loss",
+			       get_cli_command_name(volume), volume->name,
+			       input->nodes[other].name);
 	health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
 		   "%s %s: the newest data is on %s and cannot be used%s%s%s",
 		   health_volume_type_name(volume), volume->name, input->nodes[node].name,
@@ -206,14 +207,14 @@ static void report_stale_replica(const struct health_input *input,
 	(void)health_format_node_names(input, newest, names);
 	if (half && volume->database) { /* PostgreSQL cannot start on a partial replica. */
 		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
-			   "database %s: the replica on %s is incomplete\nStart %s, or, if it is "
-			   "permanently lost, restore a backup: man holdfast-postgres",
+			   "database %s: the replica on %s is incomplete\nStart %s, or, if "
+			   "that is impossible, restore a backup: man holdfast-postgres",
 			   volume->name, input->nodes[node].name, names);
 		return;
 	}
 	health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
-		   "%s %s: the replica on %s %s%s%s, %s %s newer data\nStart %s, or, if it is "
-		   "permanently lost: holdfast %s promote %s %s --accept-data-loss",
+		   "%s %s: the replica on %s %s%s%s, %s %s newer data\nStart %s, or, if that "
+		   "is impossible: holdfast %s promote %s %s --accept-data-loss",
 		   health_volume_type_name(volume), volume->name, input->nodes[node].name,
 		   half			 ? "is incomplete"
 		   : volume->maybe_stale ? "may be stale"
@@ -309,6 +310,32 @@ static bool report_refused_promotion(const struct health_input *input,
 	return true;
 }
 
+/*
+ * Reports a node in `newest` whose daemon runs, but which is rejoining or has no lease. Advice to
+ * accept a loss of data would be wrong then. Returns false if there is no such node.
+ */
+static bool report_returning_node(const struct health_input *input,
+				  const struct health_volume *volume, node_mask newest,
+				  struct health_report *report)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, newest) {
+		const struct health_node *node = &input->nodes[n];
+
+		if (!node->member && node->state != PEER_REACHABLE &&
+		    node->state != PEER_QUARANTINED)
+			continue;
+		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			   "%s %s waits for %s, which %s the newest data but cannot run groups at "
+			   "present",
+			   health_volume_type_name(volume), volume->name, node->name,
+			   volume->maybe_stale ? "may have" : "has");
+		return true;
+	}
+	return false;
+}
+
 static void report_no_usable_replica(const struct health_input *input,
 				     const struct health_volume *volume,
 				     struct health_report *report)
@@ -344,7 +371,7 @@ static void report_no_usable_replica(const struct health_input *input,
 	if (newest & available)
 		report_unusable_newest_data(
 			input, volume, (uint8_t)node_mask_first(newest & available), other, report);
-	else if (newest && available)
+	else if (newest && available && !report_returning_node(input, volume, newest, report))
 		report_stale_replica(input, volume, newest, other, report);
 }
 
@@ -393,7 +420,7 @@ static bool report_rolled_back_replicas(const struct health_input *input,
 	else if ((others & volume->desired.up_to_date) && !(input->quorate && volume->maybe_stale))
 		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
 			   "volume %s: the disk of %s was rolled back and may lack acknowledged "
-			   "writes\nStart %s, or, if it is permanently lost: holdfast volume "
+			   "writes\nStart %s, or, if that is impossible: holdfast volume "
 			   "promote %s %s --accept-data-loss",
 			   volume->name, names, other, volume->name, names);
 	else
