@@ -285,6 +285,25 @@ uint8_t core_get_working_links(const struct core *c, uint8_t from, uint8_t to)
 }
 
 /*
+ * Tells a parked group from one that stops, which a peer reports alike (L36). A parked group that
+ * cleans up after a failed start counts as stopping until that resource has stopped.
+ */
+static bool seems_parked_on(const struct core *c, uint16_t group, uint8_t node)
+{
+	const struct group *g = &c->groups.entries[group];
+	bool runs = false;
+
+	for (uint16_t i = g->first; i < g->first + g->n; i++) {
+		uint8_t state = c->peers[node].resources[i].state;
+
+		if (state == RESOURCE_STOPPING)
+			return false;
+		runs |= state == RESOURCE_STARTING || state == RESOURCE_ONLINE;
+	}
+	return runs && c->cfg.groups[group].park_timeout_us;
+}
+
+/*
  * Returns the member on which the group is closest to ONLINE. Without a view, only this node is
  * considered.
  */
@@ -405,7 +424,7 @@ void core_get_group_info(const struct core *c, uint16_t group, ha_time now,
 		return;
 	const struct group_observed *a = &c->peers[holder].groups[group];
 	bool parks = is_self(c, holder) ? core_group_is_parked(c, group)
-					: c->cfg.groups[group].park_timeout_us != 0;
+					: seems_parked_on(c, group, holder);
 
 	/* A stop that only the end of a lease has caused is reported as PARKED too (L36). */
 	ret->state = a->state == GROUP_PARKED && !parks ? (uint8_t)GROUP_STOPPING : a->state;

@@ -290,6 +290,14 @@ story a node that is back in time gets a lease, and so feeds its watchdog, durin
 		restore all; within 200ms n0 is leased; during 10s starts = 0
 		r1 succeeds on n0; within 100ms g0 on n0; starts = 2
 
+story other nodes tell a group that stops without a lease from one that is parked (L36)
+	for unfiltered,state in yes,GROUP_STOPPING no,GROUP_PARKED
+		a parkable group with failover_delay_us=30s; a second group with park_timeout_us=0
+		give r1 stop_timeout_us=1min; start; set slow[n0]={r1,r2}
+		n0 gets PREREQ prereq=PREREQ_WARNING unfiltered=$unfiltered text=""
+		the network fails for 1s; restore all; wait 500ms; not n0 is leased
+		n0.g0.state = $state; n1.g0.state = $state
+
 story a stop outlasts repeated losses of the lease (L36)
 	a watched group; start with slow stops
 	for time in 1..3: the network fails for 1s; restore all; within 200ms n0 is leased; wait 100ms
