@@ -69,6 +69,8 @@ struct resource_config {
 	 * unblock the traffic, so the resource must be stopped first (rule K18).
 	 */
 	bool isolated;
+	/* The isolation only allows parking. It replaces no watchdog, and fails no start (K26). */
+	bool best_effort_isolation;
 	bool read_only_shares; /* Shared file systems are made read-only for the unit (K24). */
 	bool local_data;       /* The administrator accepts that its data stay behind in a move. */
 	/* Points into `priv` for a floating IP; otherwise NULL. */

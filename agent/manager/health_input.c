@@ -254,9 +254,13 @@ static void collect_group_health(const struct request_context *req, uint16_t g)
 	for (uint8_t n = 0; n < req->config->n_nodes; n++)
 		if (fact->unmet_prereq[n] != PREREQ_OK)
 			fact->prereq_text[n] = health_input_prereq_message(req, g, n);
-	for (uint16_t r = 0; r < req->config->n_resources; r++)
-		fact->local_data |= req->config->resources[r].group == g &&
-				    req->config->resources[r].local_data;
+	for (uint16_t r = 0; r < req->config->n_resources; r++) {
+		const struct resource_config *resource = &req->config->resources[r];
+
+		fact->local_data |= resource->group == g && resource->local_data;
+		fact->best_effort_isolation |=
+			resource->group == g && resource->best_effort_isolation;
+	}
 	for (size_t i = 0; i < STANDBY_DIFFERENCES_MAX; i++) {
 		const struct standby_difference *d = &req->shm->differences[i];
 

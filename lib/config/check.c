@@ -683,7 +683,7 @@ bool config_could_isolate_group(const struct config *config, uint16_t group)
 		const struct resource_config *r = &config->resources[i];
 
 		if (r->group == group && !r->fip && !resource_is_self_fencing(r) &&
-		    (r->everywhere ||
+		    (r->everywhere || r->best_effort_isolation ||
 		     !config_key_find(CONFIG_RESOURCE, r, "isolate_on_quorum_loss")))
 			return false;
 	}

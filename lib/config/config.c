@@ -89,7 +89,7 @@ static uint64_t default_detection_us(const struct config *config)
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		/* An administrator chooses isolation for the sake of a fast failover. */
 		if (!resource_starts_quickly(&config->resources[i]) &&
-		    !config->resources[i].isolated)
+		    !config_relies_on_isolation(&config->resources[i]))
 			return USEC_PER_SEC;
 	return MS(250);
 }

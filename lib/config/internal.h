@@ -244,6 +244,8 @@ uint64_t config_min_fence_delay_gap(const struct config *config, uint8_t a, uint
  */
 uint64_t config_watchdog_margin_us(const struct config *config,
 				   const struct watchdog_config *watchdog);
+/* Returns whether the resource's isolation is meant to replace the watchdog (rules K18, K26). */
+bool config_relies_on_isolation(const struct resource_config *resource);
 /* Returns whether isolate_on_quorum_loss makes a takeover in this group safe (rule K18). */
 bool config_isolation_counts(const struct config *config, uint16_t group);
 /* Returns how long the nodes may take to stop their groups after the site lease has expired. */

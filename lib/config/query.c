@@ -126,6 +126,11 @@ uint64_t config_fence_level_timeout_us(const struct config *config, uint8_t node
 
 /* ---- resources that only the daemon or a watchdog can stop ---- */
 
+bool config_relies_on_isolation(const struct resource_config *resource)
+{
+	return resource->isolated && !resource->best_effort_isolation;
+}
+
 /*
  * Returns whether the kernel's lease filter alone makes a takeover of an isolated resource safe
  * (rule K18). The filter acts only when the node's own lease expires. The filter is insufficient
@@ -153,7 +158,8 @@ static struct config_unenforced find_resources_needing_watchdog(const struct con
 		const struct resource_config *resource = &config->resources[i];
 
 		if (resource->group != group || resource_is_self_fencing(resource) ||
-		    (resource->isolated && config_isolation_counts(config, group)))
+		    (config_relies_on_isolation(resource) &&
+		     config_isolation_counts(config, group)))
 			continue;
 		if (!resource->fip)
 			found.programs = true;
@@ -198,7 +204,7 @@ bool config_waits_for_watchdogs(const struct config *config)
 	if (!config_relies_on_leases(config))
 		return false;
 	for (uint16_t i = 0; i < config->n_resources; i++)
-		isolated |= config->resources[i].isolated;
+		isolated |= config_relies_on_isolation(&config->resources[i]);
 	for (uint16_t g = 0; isolated && g < config->n_groups; g++) {
 		struct config_unenforced found = find_resources_needing_watchdog(config, g);
 

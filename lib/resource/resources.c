@@ -554,7 +554,7 @@ static void call_driver_start_stop(struct resources *r, struct resource_command 
 	int k = cmd->config->isolated ? r->ctx.get_lease_filter(filter, errmsg, r->ctx.userdata)
 				      : 0;
 
-	if (k < 0 && !cmd->stop) {
+	if (k < 0 && !cmd->stop && !cmd->config->best_effort_isolation) {
 		(void)snprintf(text, sizeof text, "cannot be isolated: %.70s", errmsg);
 		handle_driver_result(r, cmd->operation, RESOURCE_RESULT_FAILED, text);
 		return;

@@ -602,7 +602,7 @@ static int link_or_free_operation(struct unit_operation *op, int r)
 }
 
 int systemd_start_isolated_unit(struct systemd *systemd, uint32_t operation, const char *unit,
-				const char *program, bool private_mounts)
+				const char *program, unsigned int flags)
 {
 	struct unit_operation *op;
 	int r = operation_new(systemd, operation, unit, &op);
@@ -610,7 +610,7 @@ int systemd_start_isolated_unit(struct systemd *systemd, uint32_t operation, con
 	if (r < 0)
 		return r;
 	reset_failed_unit(systemd, unit);
-	return link_or_free_operation(op, systemd_prepare_isolation(op, program, private_mounts));
+	return link_or_free_operation(op, systemd_prepare_isolation(op, program, flags));
 }
 
 int systemd_start_stop_unit(struct systemd *systemd, uint32_t operation, const char *unit,
@@ -628,7 +628,7 @@ int systemd_start_stop_unit(struct systemd *systemd, uint32_t operation, const c
 }
 
 int systemd_probe_isolated_unit(struct systemd *systemd, uint32_t operation, const char *unit,
-				const char *program, bool private_mounts)
+				const char *program, unsigned int flags)
 {
 	struct unit_operation *op;
 	int r = operation_new(systemd, operation, unit, &op);
@@ -636,7 +636,7 @@ int systemd_probe_isolated_unit(struct systemd *systemd, uint32_t operation, con
 	if (r < 0)
 		return r;
 	op->probe_only = true;
-	return link_or_free_operation(op, systemd_prepare_isolation(op, program, private_mounts));
+	return link_or_free_operation(op, systemd_prepare_isolation(op, program, flags));
 }
 
 int systemd_probe_unit(struct systemd *systemd, uint32_t operation, const char *unit)

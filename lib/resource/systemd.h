@@ -69,15 +69,19 @@ struct systemd *systemd_free(struct systemd *systemd);
  */
 _must_check_ int systemd_start_stop_unit(struct systemd *systemd, uint32_t operation,
 					 const char *unit, bool stop);
+
+/* The `flags` of an isolated unit. */
+#define SYSTEMD_PRIVATE_MOUNTS 1U /* The unit gets its own mount namespace (K24). */
+#define SYSTEMD_BEST_EFFORT    2U /* It keeps all socket families, and may lack the filter (K26). */
+
 /*
  * Like systemd_start_stop_unit(), but starts an isolated unit, whose traffic is blocked when the
  * node's lease expires (K18). systemd attaches the BPF program at the path `program` to the unit's
  * cgroup at every start. It starts the unit even if that fails, so the caller must check.
- * `private_mounts` gives the unit its own mount namespace (K24).
  */
 _must_check_ int systemd_start_isolated_unit(struct systemd *systemd, uint32_t operation,
 					     const char *unit, const char *program,
-					     bool private_mounts);
+					     unsigned int flags);
 /*
  * Queries the state of a unit. The result is a failure if the unit is inactive or failed, and
  * UNCONFIRMED if systemd returns an error. Returns -errno if no request was sent.
@@ -89,7 +93,7 @@ _must_check_ int systemd_probe_unit(struct systemd *systemd, uint32_t operation,
  */
 _must_check_ int systemd_probe_isolated_unit(struct systemd *systemd, uint32_t operation,
 					     const char *unit, const char *program,
-					     bool private_mounts);
+					     unsigned int flags);
 /* Undoes the configuration of an isolated unit. A failure is only logged. */
 void systemd_end_isolation(struct systemd *systemd, const char *unit);
 /*

@@ -45,6 +45,7 @@ struct unit_operation {
 	bool ignores_order;	/* the machine is shutting down; see systemd_order_shutdown() */
 	char *program;		/* path of the BPF lease filter to attach (K18); NULL: none */
 	bool reloaded;		/* systemd has read the drop-in that attaches the filter */
+	bool best_effort;	/* the unit starts without that filter if necessary (K26) */
 	bool rewritten; /* the drop-in was rewritten, so systemd may have an older version loaded */
 	char job[PATH_SIZE]; /* D-Bus object path of the systemd job; "": not known yet */
 	/* a job of this unit that ended before systemd replied to our request */
@@ -87,7 +88,7 @@ int systemd_get_property(struct systemd *systemd, const char *unit, const char *
  * Configures systemd to attach the BPF program to the unit's cgroup. The operation then continues
  * or fails asynchronously. Returns -errno if it could not begin.
  */
-int systemd_prepare_isolation(struct unit_operation *op, const char *program, bool private_mounts);
+int systemd_prepare_isolation(struct unit_operation *op, const char *program, unsigned int flags);
 void systemd_continue_operation(struct unit_operation *op);
 /* Reports the operation as failed, and frees `op`. */
 void systemd_fail_operation(struct unit_operation *op, const char *format, ...)

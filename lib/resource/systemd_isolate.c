@@ -17,6 +17,8 @@
 #define DROP_IN		    "50-holdfast.conf"
 #define FILE_MAX	    4096
 #define FAMILY_NAME(family) #family " "
+#define RESTRICT_FAMILIES \
+	"RestrictAddressFamilies=~" ISOLATION_UNFILTERED_FAMILIES(FAMILY_NAME) "\n"
 
 static bool read_triggering_socket(sd_bus_message *m, char ret[static EVENT_TEXT_SIZE])
 {
@@ -54,7 +56,7 @@ static bool reply_lists_filter(sd_bus_message *m, const char *program)
  * changed, 0 if it has not, or -errno.
  */
 static int write_filter_drop_in(const struct systemd *systemd, const char *unit,
-				const char *program, bool private_mounts)
+				const char *program, unsigned int flags)
 {
 	_cleanup_free_ char *old_text = NULL;
 	char directory[PATH_MAX], path[PATH_MAX + sizeof DROP_IN], text[2 * PATH_MAX + 300];
@@ -69,9 +71,9 @@ static int write_filter_drop_in(const struct systemd *systemd, const char *unit,
 	(void)snprintf(path, sizeof path, "%s/" DROP_IN, directory);
 	n = snprintf(text, sizeof text,
 		     "# By holdfastd, for isolate_on_quorum_loss\n[Service]\n"
-		     "IPIngressFilterPath=%s\nIPEgressFilterPath=%s\n"
-		     "RestrictAddressFamilies=~" ISOLATION_UNFILTERED_FAMILIES(FAMILY_NAME) "\n%s",
-		     program, program, private_mounts ? "PrivateMounts=yes\n" : "");
+		     "IPIngressFilterPath=%s\nIPEgressFilterPath=%s\n%s%s",
+		     program, program, flags & SYSTEMD_BEST_EFFORT ? "" : RESTRICT_FAMILIES,
+		     flags & SYSTEMD_PRIVATE_MOUNTS ? "PrivateMounts=yes\n" : "");
 	if (n < 0 || (size_t)n >= sizeof text)
 		return -ENAMETOOLONG;
 	if (file_load(path, FILE_MAX, &old_text, &size, &mode) >= 0 && strcmp(old_text, text) == 0)
@@ -117,10 +119,10 @@ static int on_filter_path_reply(sd_bus_message *m, void *userdata, sd_bus_error 
 	op->call = sd_bus_slot_unref(op->call);
 	op->reloaded = true;
 	/*
-	 * Continue if systemd has loaded the filter. After one reload, a probe continues either
-	 * way.
+	 * Continue if systemd has loaded the filter. After one reload, a probe and a best-effort
+	 * start continue either way.
 	 */
-	if (known || (reloaded && op->probe_only))
+	if (known || (reloaded && (op->probe_only || op->best_effort)))
 		systemd_continue_operation(op);
 	else if (reloaded)
 		systemd_fail_operation(
@@ -151,6 +153,17 @@ static int on_daemon_reloaded(sd_bus_message *, void *userdata, sd_bus_error *)
 }
 
 /*
+ * The check after the start then reports the missing filter as a leak (K26). systemd handles the
+ * reload before the start, because both requests use one connection.
+ */
+static void start_without_filter(struct unit_operation *op, const char *socket)
+{
+	log_warning("%s is not isolated, because it is socket-activated by %s", op->unit, socket);
+	systemd_end_isolation(op->systemd, op->unit);
+	systemd_continue_operation(op);
+}
+
+/*
  * Fails the start of an isolated unit that uses socket activation. Its sockets would belong to the
  * socket unit, which has no lease filter.
  */
@@ -162,6 +175,8 @@ static int on_triggered_by_reply(sd_bus_message *m, void *userdata, sd_bus_error
 	op->call = sd_bus_slot_unref(op->call);
 	if (!read_triggering_socket(m, by))
 		systemd_fail_operation(op, "%s: cannot query the triggers of the unit", op->unit);
+	else if (by[0] && op->best_effort)
+		start_without_filter(op, by);
 	else if (by[0])
 		systemd_fail_operation(op, "cannot be isolated: it is socket-activated by %s", by);
 	else if (query_filter_path(op) < 0)
@@ -170,11 +185,12 @@ static int on_triggered_by_reply(sd_bus_message *m, void *userdata, sd_bus_error
 	return 0;
 }
 
-int systemd_prepare_isolation(struct unit_operation *op, const char *program, bool private_mounts)
+int systemd_prepare_isolation(struct unit_operation *op, const char *program, unsigned int flags)
 {
 	const struct systemd_call call = {&op->call, on_triggered_by_reply, op};
-	int r = write_filter_drop_in(op->systemd, op->unit, program, private_mounts);
+	int r = write_filter_drop_in(op->systemd, op->unit, program, flags);
 
+	op->best_effort = flags & SYSTEMD_BEST_EFFORT;
 	op->rewritten = r > 0;
 	op->program = strdup(program);
 	if (r < 0 || !op->program)

@@ -114,15 +114,24 @@ static void update_unit_watch(const struct resource_command *cmd)
 	systemd_watch_unit(cmd->state, cmd->number, get_unit(cmd->config));
 }
 
+static unsigned int get_isolation_flags(const struct resource_config *config)
+{
+	return (config->read_only_shares ? SYSTEMD_PRIVATE_MOUNTS : 0U) |
+	       (config->best_effort_isolation ? SYSTEMD_BEST_EFFORT : 0U);
+}
+
 static int start_stop_unit(const struct resource_command *cmd)
 {
 	const char *unit = get_unit(cmd->config);
 
 	update_unit_watch(cmd);
+	/* systemd would fail the start if the drop-in named a filter that is missing (K26). */
+	if (!cmd->stop && !cmd->lease_filter && cmd->config->best_effort_isolation)
+		systemd_end_isolation(cmd->state, unit);
 	if (cmd->stop || !cmd->lease_filter)
 		return systemd_start_stop_unit(cmd->state, cmd->operation, unit, cmd->stop);
 	return systemd_start_isolated_unit(cmd->state, cmd->operation, unit, cmd->lease_filter,
-					   cmd->config->read_only_shares);
+					   get_isolation_flags(cmd->config));
 }
 
 static int cancel_unit_job(const struct resource_command *cmd)
@@ -142,7 +151,7 @@ static int probe_unit(const struct resource_command *cmd)
 	/* Configure the lease filter in systemd now, so that this does not delay a later start. */
 	if (cmd->config->isolated && ctx->get_lease_filter(program, errmsg, ctx->userdata) >= 0)
 		r = systemd_probe_isolated_unit(cmd->state, cmd->operation, unit, program,
-						cmd->config->read_only_shares);
+						get_isolation_flags(cmd->config));
 	else
 		r = systemd_probe_unit(cmd->state, cmd->operation, unit);
 	if (r >= 0)

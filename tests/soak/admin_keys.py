@@ -88,7 +88,7 @@ VALUES = {
     'resources/exec': f'''{SERVICE} start = {ECHO}; stop = {ECHO}; promote = {TRUE};
         demote = {TRUE}; user = "nobody"; watch_processes = false; status = [ "/bin/false" ];''',
     'resources/systemd': f'''{SERVICE} unit = "spare@b.service"; read_only_shares = true;
-        local_data = true;''',
+        local_data = true; best_effort_isolation = true;''',
     'resources/ocf': f'''{SERVICE} agent = "soak:other"; parameters = {{ name = "a" }};
         secrets = {{ word = "/etc/holdfast/bmc.secret" }}; promotable = false;
         monitor_interval = "2s"; hang_timeout = "9s"; replication_check = {TRUE};

@@ -534,7 +534,7 @@ static void run_isolated(struct fixture *w, bool stop, uint8_t result, const cha
 {
 	unsigned int completions = w->completions;
 	int r = stop ? systemd_start_stop_unit(w->systemd, 1, UNIT, true)
-		     : systemd_start_isolated_unit(w->systemd, 1, UNIT, PROGRAM, false);
+		     : systemd_start_isolated_unit(w->systemd, 1, UNIT, PROGRAM, 0);
 
 	assert_int_equal(r, 0);
 	wait_for_completions(w, completions + 1);
@@ -545,7 +545,7 @@ static void run_isolated(struct fixture *w, bool stop, uint8_t result, const cha
 /* Installing the drop-in file causes only one systemd reload, preferably when holdfastd starts. */
 UNIT_TEST(isolation_drop_in_is_loaded_once)
 {
-	assert_int_equal(systemd_probe_isolated_unit(w->systemd, 7, UNIT, PROGRAM, false), 0);
+	assert_int_equal(systemd_probe_isolated_unit(w->systemd, 7, UNIT, PROGRAM, 0), 0);
 	wait_for_completions(w, 1);
 	assert_int_equal(w->result, RESOURCE_RESULT_FAILED);
 	assert_string_equal(w->text, "nginx.service is inactive");
@@ -576,6 +576,29 @@ UNIT_TEST(start_fails_without_isolation)
 	assert_int_equal(w->jobs, 0);
 }
 
+static void start_with_best_effort(struct fixture *w)
+{
+	unsigned int completions = w->completions;
+
+	assert_int_equal(
+		systemd_start_isolated_unit(w->systemd, 1, UNIT, PROGRAM, SYSTEMD_BEST_EFFORT), 0);
+	wait_for_completions(w, completions + 1);
+	assert_int_equal(w->result, RESOURCE_RESULT_OK);
+}
+
+/* K26 */
+UNIT_TEST(best_effort_isolation_restricts_no_sockets_and_fails_no_start)
+{
+	w->overrides_filter = true;
+	start_with_best_effort(w);
+	assert_has(scratch_read(UNIT ".d/50-holdfast.conf"), "IPEgressFilterPath=");
+	assert_lacks(scratch_read(UNIT ".d/50-holdfast.conf"), "RestrictAddressFamilies");
+	/* A filter would hide that the sockets of this unit are not blocked. */
+	w->trigger = "nginx.socket";
+	start_with_best_effort(w);
+	assert_int_equal(access(in_scratch(UNIT ".d/50-holdfast.conf"), F_OK), -1);
+}
+
 UNIT_TEST(isolation_fails_if_the_triggers_are_unknown)
 {
 	w->hides_triggers = true;
@@ -586,12 +609,16 @@ UNIT_TEST(isolation_fails_if_the_drop_in_cannot_be_written)
 {
 	w->program = PROGRAM;
 	scratch_write(UNIT ".d", "", 0644);
-	assert_int_equal(systemd_start_isolated_unit(w->systemd, 1, UNIT, PROGRAM, true), -ENOTDIR);
+	assert_int_equal(
+		systemd_start_isolated_unit(w->systemd, 1, UNIT, PROGRAM, SYSTEMD_PRIVATE_MOUNTS),
+		-ENOTDIR);
 }
 
 UNIT_TEST(isolation_drop_in_sets_private_mounts)
 {
-	assert_int_equal(systemd_start_isolated_unit(w->systemd, 1, UNIT, PROGRAM, true), 0);
+	assert_int_equal(
+		systemd_start_isolated_unit(w->systemd, 1, UNIT, PROGRAM, SYSTEMD_PRIVATE_MOUNTS),
+		0);
 	wait_for_completions(w, 1);
 	assert_has(scratch_read(UNIT ".d/50-holdfast.conf"), "\nPrivateMounts=yes\n");
 }

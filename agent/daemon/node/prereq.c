@@ -383,7 +383,8 @@ static void check_isolation_prereq(const struct prereqs *prereqs, const struct r
 {
 	char path[PATH_MAX], errmsg[HB_ERROR_SIZE] = "", text[2 * EVENT_TEXT_SIZE];
 
-	if (!r->isolated || datapath_pin_unit_filter(prereqs->bpf, path, errmsg) >= 0)
+	if (!r->isolated || datapath_pin_unit_filter(prereqs->bpf, path, errmsg) >= 0 ||
+	    r->best_effort_isolation)
 		return;
 	(void)snprintf(text, sizeof text, "resource %s cannot be isolated: %.100s", r->name,
 		       errmsg);

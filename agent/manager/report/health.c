@@ -812,14 +812,22 @@ static void check_leak(const struct health_input *input, const struct health_gro
 {
 	const char *finding = g->leak_text ?: "see the event leak-found";
 	uint8_t n = record_get_leak_node(&g->desired);
+	bool proven = g->desired.leak == LEAK_PROVEN;
 
-	if (input->quorate && n < input->n_nodes && !input->nodes[n].member)
+	if (g->desired.leak && g->best_effort_isolation)
+		health_add_as(
+			report, HEALTH_HEALTHY, PROBLEM_ISOLATION_LEAK, g->name,
+			"a loss of quorum restarts group %s, because it is not isolated: %s%s%s",
+			g->name, finding,
+			proven ? "\nIf you correct that, run: holdfast group clear-leak " : "",
+			proven ? g->name : "");
+	else if (input->quorate && n < input->n_nodes && !input->nodes[n].member)
 		health_add(report, PROBLEM_ISOLATION_LEAK, g->name,
 			   "group %s may still run on %s, where it is not isolated: %s\n"
 			   "Start that node, or make sure it is off and run: "
 			   "holdfast fence confirm %s",
 			   g->name, input->nodes[n].name, finding, input->nodes[n].name);
-	else if (g->desired.leak == LEAK_PROVEN)
+	else if (proven)
 		health_add(report, PROBLEM_ISOLATION_LEAK, g->name,
 			   "group %s has bypassed its isolation: %s\n"
 			   "Correct that, then run: holdfast group clear-leak %s",

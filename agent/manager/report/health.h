@@ -161,9 +161,10 @@ struct health_group {
 	/* Each node's message about its unmet prerequisite; NULL if unknown. */
 	const char *prereq_text[NODES_MAX];
 	const char *difference[NODES_MAX]; /* How each standby differs from the owner, or NULL. */
-	const char *failure;   /* Reason for the group's last failure; NULL if unknown. */
-	bool local_data;       /* A resource has the key local_data. */
-	const char *leak_text; /* The finding behind `desired.leak`; NULL if unknown. */
+	const char *failure;	    /* Reason for the group's last failure; NULL if unknown. */
+	bool local_data;	    /* A resource has the key local_data. */
+	bool best_effort_isolation; /* A resource has that key, so a leak only prevents parking. */
+	const char *leak_text;	    /* The finding behind `desired.leak`; NULL if unknown. */
 	/*
 	 * The name of the resource whose failure `failure` describes, or NULL. `failed_service` is
 	 * that resource's program, unit or address.

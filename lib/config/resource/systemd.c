@@ -14,6 +14,8 @@ static const struct config_key keys[] = {
 	{KEY("unit", unit), PRIV_AT(unit_priv, unit), .required = true,
 	 .help = "name of the unit, such as nginx.service"},
 	RESOURCE_ISOLATE,
+	{KEY("best_effort_isolation", bool), AT(resource_config, best_effort_isolation),
+	 .default_value = "false"},
 	{KEY("read_only_shares", bool), AT(resource_config, read_only_shares),
 	 .default_value = "false"},
 	{KEY("local_data", bool), AT(resource_config, local_data), .live = true,
@@ -61,6 +63,9 @@ static void check_unit_config(const struct config *config, uint16_t index,
 			"isolate_on_quorum_loss applies only to service units: unit \"%.100s\" "
 			"has no processes of its own",
 			unit);
+	if (r->best_effort_isolation && !r->isolated)
+		config_error(report, CONFIG_RESOURCE, r,
+			     "best_effort_isolation requires isolate_on_quorum_loss = true");
 	if (r->read_only_shares && !r->isolated)
 		config_error(report, CONFIG_RESOURCE, r,
 			     "read_only_shares requires isolate_on_quorum_loss = true");
