@@ -115,6 +115,30 @@ static void keep_longest_limit(const struct service *s, const json_t *state, con
 		(void)json_object_set(s->options, key, json_object_get(state, key));
 }
 
+static bool has_refused_ebpf(const struct service *s, const char *node)
+{
+	struct cli target = cli_copy_quiet(s->cli);
+
+	target.host = node;
+	return field_equals(field_get_object(call_get_status(&target), "ebpf"), "state", "refused");
+}
+
+static void check_best_effort_isolation(const struct service *s, const char *node,
+					const json_t *state, const char *leak)
+{
+	const json_t *launcher;
+
+	if (!*leak)
+		leak = field_get_string(state, "predicted_leak");
+	field_each (launcher, state, "started_by")
+		if (is_socket_unit(json_string_value(launcher)))
+			leak = "it is socket-activated";
+	if (!*leak && has_refused_ebpf(s, node))
+		leak = "the eBPF programs could not be loaded";
+	if (*leak)
+		service_forgo_isolation(s, "it cannot be isolated on %s: %s", node, leak);
+}
+
 /* Checks that the unit can start on the node, and that only Holdfast will start it. */
 static void check_unit(struct service *s, const char *node, const char *unit, const json_t *state)
 {
@@ -133,7 +157,9 @@ static void check_unit(struct service *s, const char *node, const char *unit, co
 		add_problem(s, node, "%s cannot be loaded (%s)", unit,
 			    field_get_string(state, "load_state"));
 	check_launchers(s, node, unit, state);
-	if (field_get_bool(s->plan, "isolated") && *leak)
+	if (field_get_bool(s->plan, "best_effort"))
+		check_best_effort_isolation(s, node, state, leak);
+	else if (field_get_bool(s->plan, "isolated") && *leak)
 		add_problem(s, node, "%s cannot be isolated: %s. " SERVICE_OTHER_PROTECTION, unit,
 			    leak);
 }

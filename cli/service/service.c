@@ -25,6 +25,11 @@
 	"container engine or a relay behind a Unix socket, or a virtual machine that is paused.\n" \
 	"See \"Isolation\" in the manual's guarantees.\n"
 
+#define BEST_EFFORT_NOTE                                                                  \
+	"It is also isolated, so that it can continue after a network outage. If other\n" \
+	"programs reach the network for it, such as a relay behind a Unix socket, add\n"  \
+	"--no-isolate.\n"
+
 #define CLONE_OFFER                                                                       \
 	"With only an arbiter, both nodes could run the service at once. A stateless\n"   \
 	"service can run on both nodes as a clone, so that only the address moves. For\n" \
@@ -88,8 +93,9 @@ static void validate_plan(struct service *s)
 /* Prints the plan without the configuration text, which may contain secrets. */
 static enum cli_exit print_json_result(const struct service *s, bool applied, const char *node)
 {
-	static const char *const internal[] = {"text",	    "needs", "monitor",	     "mount_points",
-					       "resources", "stem",  "volume_group", "protected"};
+	static const char *const internal[] = {"text",	       "needs",	    "monitor",
+					       "mount_points", "resources", "stem",
+					       "volume_group", "protected", "best_effort"};
 	json_t *result = json_deep_copy(s->plan), *volumes = json_array(), *replica;
 	size_t k;
 
@@ -114,12 +120,17 @@ static enum cli_exit print_json_result(const struct service *s, bool applied, co
  * Asks for consent if the cluster can protect the service only in a way that was not requested.
  * --yes does not answer this question, because it needs knowledge of the service.
  */
-static void offer_protection(const struct service *s)
+static void offer_protection(const struct service *s, const struct cli_args *args)
 {
 	struct cli *cli = s->cli;
 
 	if (field_equals(s->plan, "needs", "isolate")) {
 		text_printf(cli->err, "The cluster has neither fencing nor watchdogs.\n");
+		if (cli_has_option(args, "no-isolate"))
+			cli_fail_exit(
+				cli, CLI_FAILED, "NotChanged",
+				"nothing was changed, because only isolation could protect %s",
+				s->unit);
 		fputs(ISOLATION_LIMITS, cli->err);
 		confirm_prompt(cli, "--isolate", "Protect the service by isolation");
 	} else if (field_equals(s->plan, "needs", "clone")) {
@@ -142,6 +153,8 @@ static void print_plan(const struct service *s, FILE *out)
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
 		if (field_equals(s->plan, "protection", texts[i][0]))
 			text_printf(out, "Protection of %s: %s.\n", s->unit, texts[i][1]);
+	if (field_get_bool(s->plan, "best_effort") && !field_get_bool(s->plan, "protected"))
+		fputs(BEST_EFFORT_NOTE, out);
 	if (field_get_bool(s->options, "read_only_shares"))
 		text_printf(out, "Network file systems will be read-only for it.\n");
 	else if (field_equals(s->plan, "protection", "isolation") &&
@@ -213,6 +226,8 @@ static void read_add_options(struct service *s, const struct cli_args *args)
 	if (clone && (isolate || disk || !cli_has_option(args, "address")))
 		cli_usage_error(s->cli,
 				"--clone needs --address, and excludes --isolate and --disk");
+	if (isolate && cli_has_option(args, "no-isolate"))
+		cli_usage_error(s->cli, "--isolate and --no-isolate exclude each other");
 	s->replicas = cli_has_option(args, "replicate") ? json_array() : NULL;
 	if (s->replicas && (clone || disk))
 		cli_usage_error(s->cli, "--replicate excludes --clone and --disk");
@@ -228,6 +243,8 @@ static void read_add_options(struct service *s, const struct cli_args *args)
 			       isolate ? "isolate"
 			       : clone ? "clone"
 				       : "");
+	if (cli_has_option(args, "no-isolate"))
+		service_forgo_isolation(s, "--no-isolate was given");
 }
 
 enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
@@ -249,14 +266,14 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 	service_make_plan(&s, "add-service"); /* now with the units' timeouts */
 	if (!cli_has_option(args, "timeout"))
 		s.timeout_us += 2 * (uint64_t)field_get_int(s.options, "start_limit_us");
-	if (field_get_bool(s.plan, "isolated") && !s.needs_host_mounts &&
+	if (service_relies_on_isolation(&s) && !s.needs_host_mounts &&
 	    !field_get_bool(s.plan, "protected")) /* K24 */
 		(void)json_object_set_new(s.options, "read_only_shares", json_true());
 	if (s.local_data)
 		(void)json_object_set_new(s.options, "local_data", json_true());
 	service_make_plan(&s, "add-service"); /* now with these keys */
 	validate_plan(&s);
-	offer_protection(&s);
+	offer_protection(&s, args);
 	print_plan(&s, out);
 	preparations = service_print_preparations(&s, out);
 	fflush(out);

@@ -64,6 +64,11 @@ struct service {
 
 /* Replaces s->plan with the output of holdfast-tool's `subcommand`. Exits on an error. */
 void service_make_plan(struct service *s, const char *subcommand);
+/* Returns whether the plan relies on isolation, as opposed to having it only for parking (K26). */
+bool service_relies_on_isolation(const struct service *s);
+/* Leaves best-effort isolation out of all later plans. Only the first reason is kept. */
+void service_forgo_isolation(const struct service *s, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
 /*
  * Runs another holdfast command with --json, and returns its output. On a failure, returns NULL;
  * the message of that command is in `err`.

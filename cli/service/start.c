@@ -27,7 +27,7 @@
 
 bool service_needs_restart(const struct service *s)
 {
-	return s->running_on && field_get_bool(s->plan, "isolated");
+	return s->running_on && service_relies_on_isolation(s);
 }
 
 /* Returns false if the command was interrupted. */
@@ -185,6 +185,8 @@ static bool is_service_sound(struct service *s, json_int_t since)
 			break;
 		(void)poll(NULL, 0, POLL_MS);
 	}
+	if (field_get_bool(s->plan, "best_effort"))
+		service_forgo_isolation(s, "it cannot be isolated: %.100s", leak);
 	return fail(s, "%s cannot be isolated: %.100s. " SERVICE_OTHER_PROTECTION, s->unit, leak);
 }
 
@@ -385,7 +387,7 @@ static bool print_journal(const struct service *s, const char *node, const char 
 		text_printf(s->cli->err, "  %s\n", json_string_value(line));
 		lacks_family |= strstr(json_string_value(line), strerror(EAFNOSUPPORT)) != NULL;
 	}
-	if (lacks_family && field_get_bool(s->plan, "isolated"))
+	if (lacks_family && service_relies_on_isolation(s))
 		fputs("An isolated unit cannot use packet sockets. " SERVICE_OTHER_PROTECTION ".\n",
 		      s->cli->err);
 	return true;
@@ -594,10 +596,34 @@ static void replicate_protected_service(struct service *s)
 				   "current");
 }
 
+static bool add_and_start(struct service *s)
+{
+	json_int_t since = get_last_event_number(s->cli);
+
+	s->began = clock_boottime();
+	return apply_addition(s) && follow_start(s, since);
+}
+
+/*
+ * Repeats an addition that has failed only for a leak in its best-effort isolation. Keeping the
+ * filter would gain nothing, and would take the network from the service's stop (K26).
+ */
+static bool retry_without_isolation(struct service *s)
+{
+	if (!field_get_bool(s->plan, "best_effort") ||
+	    !json_object_get(s->options, "not_isolated_because") || service_is_interrupted(s))
+		return false;
+	text_printf(s->cli->err, "%s must be restarted without isolation, because %s.\n", s->unit,
+		    field_get_string(s->options, "not_isolated_because"));
+	remove_from_cluster(s);
+	s->new_text = s->running_on = s->node = NULL;
+	s->old_text = config_fetch_text(s->cli);
+	service_make_plan(s, "add-service");
+	return add_and_start(s);
+}
+
 void service_carry_out_plan(struct service *s)
 {
-	json_int_t since;
-
 	service_defer_signals();
 	if (field_get_bool(s->plan, "protected")) {
 		replicate_protected_service(s);
@@ -606,9 +632,7 @@ void service_carry_out_plan(struct service *s)
 	if ((s->replicas && !service_copy_while_running(s)) || !service_prepare_nodes(s) ||
 	    (s->replicas && !service_switch_to_volumes(s)))
 		undo_addition(s);
-	since = get_last_event_number(s->cli);
-	s->began = clock_boottime();
-	if (!apply_addition(s) || !follow_start(s, since))
+	if (!add_and_start(s) && !retry_without_isolation(s))
 		undo_addition(s);
 	complete_configuration(s);
 }

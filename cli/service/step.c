@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <stdarg.h>
 #include <string.h>
 
 #define STEP_TIMEOUT_US (60 * USEC_PER_SEC)
@@ -55,6 +56,24 @@ void service_make_plan(struct service *s, const char *subcommand)
 					     json_object_get(s->resolved, "units"))) < 0)
 		cli_usage_error(s->cli, "the configuration must be valid UTF-8");
 	s->plan = tool_run_and_parse_json(s->cli, argv, s->options);
+}
+
+bool service_relies_on_isolation(const struct service *s)
+{
+	return field_get_bool(s->plan, "isolated") && !field_get_bool(s->plan, "best_effort");
+}
+
+void service_forgo_isolation(const struct service *s, const char *format, ...)
+{
+	char reason[SERVICE_LINE_SIZE];
+	va_list args;
+
+	va_start(args, format);
+	(void)vsnprintf(reason, sizeof reason, format, args);
+	va_end(args);
+	if (!json_object_get(s->options, "not_isolated_because"))
+		(void)json_object_set_new(s->options, "not_isolated_because",
+					  status_string_to_json(reason));
 }
 
 json_t *service_run_command(struct cli *cli, const char *const words[], FILE *err)

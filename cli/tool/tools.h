@@ -66,7 +66,9 @@ int edit_add_group_main(int argc, char **argv);
  * "resolve", "address", "disk", "mount_point", the URL "check", and "mode" ("", "isolate" or
  * "clone"). They print the new "text" with the fields of `holdfast service add --json`. "needs"
  * names the mode that was used because the cluster cannot protect the service without it.
- * "start_limit_us" and "stop_limit_us" in the input are the units' own timeouts.
+ * "start_limit_us" and "stop_limit_us" in the input are the units' own timeouts. Without a mode,
+ * the units get best-effort isolation if that lets their group be parked, unless the input has a
+ * reason in "not_isolated_because".
  *
  * `complete-service` takes the same input, with the measured "start_us", "has_data" and
  * the "checks" and "container_checks" that each unit has passed. It adds the keys for parking and

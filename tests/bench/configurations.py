@@ -69,7 +69,7 @@ class Isolation(Rig):
 
 
 class Watchdog(Isolation):
-    """Two nodes and a witness, with watchdogs instead of isolation (docs/service.md)."""
+    """Two nodes and a witness, with watchdogs and without `--isolate` (docs/service.md)."""
 
     add_options = ''
 

@@ -6,6 +6,8 @@ import json
 
 import pytest
 
+from machines import CONFIG
+from test_guides import enable_watchdogs
 from test_service import ADD, CHECK, CLUSTER, SERVER, Services
 
 pytestmark = [pytest.mark.root, pytest.mark.netns]
@@ -330,3 +332,54 @@ def test_parking_drops_packets_that_wait_for_arp(c):
     c.block('n1')
     c.wait_for('n1', '! ip neigh show 10.0.0.77 | grep INCOMPLETE')
     assert c.group('n1', 'app')['parked']
+
+
+@pytest.fixture
+def watched(use_cluster):
+    """A cluster with watchdogs. Its first service restarts the daemons, which takes a while."""
+    c = use_cluster(Disturbed(3)).up().create_cluster(CLUSTER.replace('stall_timeout = "1s";', ''))
+    enable_watchdogs(c)
+    return c
+
+
+@pytest.mark.slow
+def test_service_with_a_watchdog_is_parked(watched):
+    c = watched
+    packet_socket = 'python3 -c "import socket; socket.socket(socket.AF_PACKET, socket.SOCK_RAW)"'
+    c.install_unit(f'ExecStartPre={packet_socket}\nExecStart={SERVER} 8080')
+    c.run('n1', 'systemctl start app')
+    pid = c.main_pid('n1')
+    declined = json.loads(c.run('n1', f'{ADD} --no-isolate --dry-run --json 2>/dev/null'))
+    result = json.loads(c.run('n1', f'{ADD} --json 2>/dev/null </dev/null'))
+    assert result['isolated'] and not result['restarts_because'] and not declined['isolated']
+    assert result['protection'] == 'watchdog' and result['failover_us'] == declined['failover_us']
+
+    c.wait_healthy()
+    for node in c.names:
+        c.block(node)
+    c.wait('the group to be parked', lambda: c.group('n1', 'app')['parked'])
+    c.run('n1', 'curl --silent --max-time 1 http://127.0.0.1:8080/', status=28)
+    for node in c.names:
+        c.block(node, False)
+    c.expect_answer(ADDRESS, 'n1')
+    assert c.main_pid('n1') == pid and not c.events('n1', 'watchdog-expiring')
+
+    # The standby has lost its filter, but still starts the service. Its leak delays no takeover.
+    c.wait_healthy()
+    c.run('n2', 'umount /sys/fs/bpf')
+    c.run('n1', 'holdfast group move app n2 --wait')
+    c.wait_for('n1', 'holdfast status >status && grep "not isolated" status')
+    c.block('n2')
+    c.expect_answer(ADDRESS, 'n1')
+
+
+@pytest.mark.slow
+def test_service_that_cannot_be_isolated_keeps_only_its_watchdog(watched):
+    c = watched
+    for node in 'n1', 'n2':
+        c.run(node, 'mknod /dev/shared b 7 0')
+    c.install_unit(f'ExecStart=/bin/sh -c "exec {SERVER} 8080 3>/dev/shared"')
+    output = c.run('n1', f'{ADD} </dev/null')
+    assert 'restarts the service, because it cannot be isolated: ' in output, output
+    c.expect_answer(ADDRESS, 'n1')
+    assert 'isolat' not in c.run('n1', f'cat {CONFIG}; holdfast status')

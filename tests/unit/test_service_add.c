@@ -151,6 +151,53 @@ TEST(failover_delay_follows_the_services_of_the_group)
 	assert_lacks(plan("remove-service", text, "'mode': ''"), "failover_delay");
 }
 
+#define WITH_WATCHDOG WITH_WITNESS "agent = { watchdog = { device = \"/dev/watchdog\"; }; };\n"
+#define DECLINED      "'not_isolated_because': 'of an option'"
+#define BEST_EFFORT   "isolate_on_quorum_loss = true; best_effort_isolation = true;"
+#define FENCED_NODE(n)                                        \
+	"{ name = \"n" n "\"; links = [ \"10.0.0." n "\" ]; " \
+	"fence = ( { devices = \"pdu:" n "\"; } ); }"
+#define WITH_FENCING(third_node)                                                     \
+	"cluster = { name = \"c\"; takeover = \"fence\"; };\n"                       \
+	"fencing = { devices = ( { name = \"pdu\"; agent = \"/bin/true\"; } ); };\n" \
+	"nodes = ( " FENCED_NODE("1") ", " FENCED_NODE("2") third_node " );\n"
+
+/* K26, W3 */
+TEST(service_is_isolated_in_addition_to_its_watchdog)
+{
+	json_auto_t *isolated = run_tool("add-service", WITH_WATCHDOG, ADDRESS);
+	json_auto_t *plain = run_tool("add-service", WITH_WATCHDOG, ADDRESS ", " DECLINED);
+	const char *text = field_get_string(isolated, "text");
+
+	assert_has(text, BEST_EFFORT);
+	assert_has(COMPLETE(text, "'has_data': false"), "park_timeout");
+	assert_lacks(field_get_string(plain, "text"), "isolat");
+	assert_string_equal(field_get_string(plain, "restarts_because"), "of an option");
+	assert_string_equal(field_get_string(isolated, "protection"), "watchdog");
+	assert_true(field_get_bool(isolated, "waits_for_watchdog"));
+	assert_int_equal(field_get_int(isolated, "failover_us"),
+			 field_get_int(plain, "failover_us"));
+}
+
+static const char *add_second_service(const char *first_fields)
+{
+	json_auto_t *first = run_tool("add-service", WITH_WATCHDOG, first_fields);
+
+	return plan("add-service", field_get_string(first, "text"),
+		    ADDRESS ", 'name': 'b.service', 'unit': 'b.service', "
+			    "'units': [{'unit': 'b.service'}]");
+}
+
+TEST(service_is_isolated_unasked_only_if_its_group_can_then_be_parked)
+{
+	assert_has(add_second_service(ADDRESS), "unit = \"b.service\"; " BEST_EFFORT);
+	assert_has(add_second_service(ADDRESS ", " DECLINED), "unit = \"b.service\";\n");
+	assert_lacks(plan("add-service", WITH_WATCHDOG, ADDRESS ", " DISK), "isolat");
+	assert_has(plan("add-service", WITH_WATCHDOG, ADDRESS ", 'replicas': []"), BEST_EFFORT);
+	assert_has(plan("add-service", WITH_FENCING(", " FENCED_NODE("3")), ADDRESS), BEST_EFFORT);
+	assert_has(plan("add-service", WITH_FENCING(""), ADDRESS), "unit = \"" UNIT "\";\n");
+}
+
 /* ---- the findings on a node ---- */
 
 static struct node {

@@ -208,6 +208,33 @@ TEST(service_with_a_leak_or_with_local_data_is_removed_again)
 	}
 }
 
+#define BEST_EFFORT "{'best_effort': true}"
+
+/* K26 */
+TEST(best_effort_isolation_does_not_restart_or_restrict_a_running_service)
+{
+	cluster = (struct cluster){"{'n1 inspect': {'running': true}}", .plan = BEST_EFFORT};
+	assert_lacks(run(ADD, CLI_OK, ""), "resource restart");
+	assert_lacks(actions, "read_only_shares");
+	assert_lacks(actions, "not_isolated_because");
+	assert_has(run(ADD " --no-isolate", CLI_OK, ""), "not_isolated_because");
+}
+
+TEST(best_effort_isolation_is_left_out_if_any_node_has_an_obstacle)
+{
+	static const char *const outputs[] = {
+		"{'n2 inspect': {'leak': 'a raw socket'}}",
+		"{'n2 inspect': {'no_isolation': 'a helper'}}",
+		"{'n2 inspect': {'predicted_leak': 'a share'}}",
+		"{'n2 inspect': {'started_by': ['app.socket']}}",
+	};
+
+	EACH (output, outputs) {
+		cluster = (struct cluster){.outputs = *output, .plan = BEST_EFFORT};
+		assert_has(run(ADD " --dry-run", CLI_OK, ""), "it cannot be isolated on n2: ");
+	}
+}
+
 TEST(former_instance_starts_only_after_the_cluster_has_given_up_the_service)
 {
 	cluster = (struct cluster){RUNS_ON_N1, LEAKS, .failure = CLI_FAILED};

@@ -35,7 +35,7 @@
 #define FAILOVER_DELAY_DATA_S 3U
 #define UNITS_MAX	      9
 
-enum mode { MODE_PLAIN, MODE_ISOLATE, MODE_CLONE };
+enum mode { MODE_PLAIN, MODE_ISOLATE, MODE_BEST_EFFORT, MODE_CLONE };
 
 struct service {
 	const char *text; /* the active configuration, which `config` is parsed from */
@@ -208,8 +208,10 @@ static void print_unit(const struct service *s, const json_t *unit, enum mode mo
 
 	confwrite_print(out, "{ type = \"systemd\"; name = \"%s\"; unit = \"%s\";",
 			name_resource(s, id, name), id);
-	if (mode == MODE_ISOLATE)
+	if (mode == MODE_ISOLATE || mode == MODE_BEST_EFFORT)
 		confwrite_print(out, " isolate_on_quorum_loss = true;");
+	if (mode == MODE_BEST_EFFORT)
+		confwrite_print(out, " best_effort_isolation = true;");
 	if (mode == MODE_ISOLATE && s->read_only_shares)
 		confwrite_print(out, " read_only_shares = true;");
 	if (s->local_data && strcmp(id, s->unit) == 0)
@@ -347,9 +349,9 @@ static const char *name_protection(const struct config *config, const struct res
 		return "none";
 	if (config_group_needs_watchdog(config, r->group))
 		return "watchdog";
-	return config->takeover == TAKEOVER_FENCE ? "fencing"
-	       : r->isolated			  ? "isolation"
-						  : "watchdog";
+	if (config->takeover == TAKEOVER_FENCE)
+		return "fencing";
+	return r->isolated && !r->best_effort_isolation ? "isolation" : "watchdog";
 }
 
 static json_t *describe_plan(const struct config *config, const char *unit, const char *text)
@@ -387,7 +389,8 @@ static void describe_group(const struct service *s, const struct config *config,
 	_cleanup_(config_free_mounts) struct config_mounts *mounts =
 		check_alloc(config_collect_mounts(config));
 	json_t *points = json_array(), *resources = json_object();
-	uint16_t group = find_unit(config, s->unit)->group;
+	const struct resource_config *main_unit = find_unit(config, s->unit);
+	uint16_t group = main_unit->group;
 	const json_t *unit;
 
 	for (uint16_t i = 0; i < config->n_resources; i++)
@@ -402,12 +405,16 @@ static void describe_group(const struct service *s, const struct config *config,
 		if (!string_array_contains(points, field_get_string(unit, "directory")))
 			(void)json_array_append(points, json_object_get(unit, "directory"));
 	(void)json_object_update_new(plan,
-				     json_pack("{s:o, s:o, s:s, s:s*}", "mount_points", points,
+				     json_pack("{s:o, s:o, s:s, s:s*, s:b}", "mount_points", points,
 					       "resources", resources, "stem", s->name,
-					       "volume_group", config->storage.volume_group));
+					       "volume_group", config->storage.volume_group,
+					       "best_effort", main_unit->best_effort_isolation));
+	if (*field_get_string(plan, "restarts_because") && !main_unit->isolated &&
+	    json_object_get(s->input, "not_isolated_because"))
+		(void)json_object_set(plan, "restarts_because",
+				      json_object_get(s->input, "not_isolated_because"));
 }
 
-/* Returns the plan, or NULL with the reason in s->errmsg. */
 /* Changes a key of the group, unless the result conflicts with the administrator's own values. */
 static void try_group_key(char **text, const char *group, const char *key, const char *value)
 {
@@ -452,6 +459,7 @@ static void set_waiting_keys(struct service *s, char **text, bool has_data, unsi
 	(void)config_free(config);
 }
 
+/* Returns the plan, or NULL with the reason in s->errmsg. */
 static json_t *try_mode(struct service *s, enum mode mode)
 {
 	_cleanup_free_ char *text = add_service_to_text(s, mode);
@@ -575,6 +583,24 @@ static json_t *plan_replication(struct service *s, const struct resource_config 
 	return plan;
 }
 
+/*
+ * Returns the plan with best-effort isolation if that lets the group be parked (K26), and otherwise
+ * `plain`. Takes ownership of `plain`.
+ */
+static json_t *isolate_for_parking(struct service *s, json_t *plain)
+{
+	json_auto_t *isolated = NULL;
+
+	if (!*field_get_string(plain, "restarts_because") ||
+	    field_equals(plain, "protection", "none"))
+		return plain;
+	isolated = try_mode(s, MODE_BEST_EFFORT);
+	if (!isolated || *field_get_string(isolated, "restarts_because"))
+		return plain;
+	json_decref(plain);
+	return TAKE_PTR(isolated);
+}
+
 static json_t *plan_addition(struct service *s, const char *wanted)
 {
 	enum mode mode = strcmp(wanted, "isolate") == 0 ? MODE_ISOLATE
@@ -610,6 +636,8 @@ static json_t *plan_addition(struct service *s, const char *wanted)
 					       "and 'holdfast join --witness' on a third machine",
 					       s->unit));
 	plan = try_mode(s, mode);
+	if (plan && mode == MODE_PLAIN && !json_object_get(s->input, "not_isolated_because"))
+		return isolate_for_parking(s, plan);
 	if (!plan && mode == MODE_PLAIN &&
 	    (plan = try_mode(s, arbiter ? MODE_CLONE : MODE_ISOLATE)))
 		(void)json_object_set_new(plan, "needs",

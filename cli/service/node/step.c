@@ -67,20 +67,33 @@ static json_t *find_leak(const char *unit)
 	return status_string_to_json(leak);
 }
 
+/* Predicts the leaks that the unit would have without the restrictions of --isolate (K26). */
+static json_t *predict_leak(const char *unit)
+{
+	char share[EVENT_TEXT_SIZE];
+
+	if (container_is_engine_unit(unit))
+		return json_string("it leaves its work to a container engine");
+	if (!mounts_find_writable_shared(1, SHARES_VISIBLE, share))
+		return json_string("");
+	return status_string_to_json(share);
+}
+
 static json_t *inspect_unit(const char *unit, const json_t *parameters)
 {
 	json_auto_t *profile = profile_find(unit, false);
 
-	return json_pack("{s:s, s:b, s:b, s:b, s:o, s:o, s:I, s:I, s:b, s:s, s:s}", "load_state",
-			 unit_get_string(unit, UNIT_INTERFACE, "LoadState"), "running",
-			 unit_is_running(unit), "enabled", unit_is_enabled(unit), "mounted",
+	return json_pack("{s:s, s:b, s:b, s:b, s:o, s:o, s:I, s:I, s:b, s:s, s:s, s:o}",
+			 "load_state", unit_get_string(unit, UNIT_INTERFACE, "LoadState"),
+			 "running", unit_is_running(unit), "enabled", unit_is_enabled(unit),
+			 "mounted",
 			 application_is_mount_point(field_get_string(parameters, "mount_point")),
 			 "leak", find_leak(unit), "started_by", unit_list_launchers(unit),
 			 "start_limit_us", get_limit_us(unit, "TimeoutStartUSec"), "stop_limit_us",
 			 get_limit_us(unit, "TimeoutStopUSec"), "allows_private_mounts",
 			 allows_private_mounts(unit), "no_isolation",
 			 field_get_string(profile, "no_isolation"), "advice",
-			 field_get_string(profile, "advice"));
+			 field_get_string(profile, "advice"), "predicted_leak", predict_leak(unit));
 }
 
 /* Calls systemctl, because only systemctl also handles init scripts. */
