@@ -71,6 +71,37 @@ static json_t *begin_command(struct service *s, const struct cli_args *args)
 	return names;
 }
 
+/* Returns whether a node rejects the plan with a message that contains `words`. */
+static bool is_rejected_for(const struct service *s, const char *words)
+{
+	struct cli quiet = *s->cli;
+	_cleanup_free_ char *messages = NULL;
+
+	quiet.err = cli_capture_open();
+	if (!quiet.err)
+		return false;
+	(void)service_apply_text(&quiet, field_get_string(s->plan, "text"), "--dry-run",
+				 PRINT_ON_FAILURE);
+	messages = cli_capture_finish(quiet.err);
+	return messages && strstr(messages, words);
+}
+
+void service_make_compatible_plan(struct service *s, const char *subcommand)
+{
+	service_make_plan(s, subcommand);
+	if (field_get_bool(s->plan, "best_effort") &&
+	    is_rejected_for(s, "unknown key \"best_effort_isolation\"")) {
+		service_forgo_isolation(s, "a node has an older version of Holdfast");
+		service_make_plan(s, subcommand);
+	}
+	if (field_get_int(s->plan, "failover_delay_us") &&
+	    *field_get_string(s->plan, "restarts_because") &&
+	    is_rejected_for(s, "failover_delay needs a longer park_timeout")) {
+		(void)json_object_set_new(s->options, "delay_needs_parking", json_true());
+		service_make_plan(s, subcommand);
+	}
+}
+
 /* Has every node validate the plan, and refuses a plan that needs a cluster stop. */
 static void validate_plan(struct service *s)
 {
@@ -271,7 +302,7 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 		(void)json_object_set_new(s.options, "read_only_shares", json_true());
 	if (s.local_data)
 		(void)json_object_set_new(s.options, "local_data", json_true());
-	service_make_plan(&s, "add-service"); /* now with these keys */
+	service_make_compatible_plan(&s, "add-service"); /* now with these keys */
 	validate_plan(&s);
 	offer_protection(&s, args);
 	print_plan(&s, out);

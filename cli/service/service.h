@@ -60,6 +60,14 @@ struct service {
 	char failure[SERVICE_LINE_SIZE];
 };
 
+/* ---- service.c ---- */
+
+/*
+ * Like service_make_plan(), but leaves out the optional settings that a reachable node with version
+ * 0.10.0 rejects (docs/compatibility.md).
+ */
+void service_make_compatible_plan(struct service *s, const char *subcommand);
+
 /* ---- step.c ---- */
 
 /* Replaces s->plan with the output of holdfast-tool's `subcommand`. Exits on an error. */

@@ -516,6 +516,10 @@ static void print_waiting(const struct service *s, FILE *out)
 	if (delay_us)
 		text_printf(out, "That includes a wait of %s for a silent node (failover_delay).\n",
 			    text_duration(delay_us));
+	else if (field_get_bool(s->options, "delay_needs_parking"))
+		fputs("A node has an older version of Holdfast. When all nodes are upgraded, set\n"
+		      "failover_delay = \"3s\" for the group, to wait for a paused node.\n",
+		      out);
 	text_printf(out, "A pause of its node of up to %s causes no failover.\n",
 		    text_duration(field_get_int(s->plan, "tolerated_pause_us")));
 }
@@ -530,7 +534,7 @@ static void complete_configuration(struct service *s)
 	FILE *out = cli_progress_stream(s->cli);
 
 	s->old_text = config_fetch_text(s->cli);
-	service_make_plan(s, "complete-service");
+	service_make_compatible_plan(s, "complete-service");
 	if (!field_equals(s->plan, "text", s->old_text) &&
 	    (!service_is_config_active(s->cli, s->old_text) ||
 	     !service_apply_text(s->cli, field_get_string(s->plan, "text"), NULL,

@@ -68,7 +68,8 @@ int edit_add_group_main(int argc, char **argv);
  * names the mode that was used because the cluster cannot protect the service without it.
  * "start_limit_us" and "stop_limit_us" in the input are the units' own timeouts. Without a mode,
  * the units get best-effort isolation if that lets their group be parked, unless the input has a
- * reason in "not_isolated_because".
+ * reason in "not_isolated_because". With "delay_needs_parking", a group that cannot be parked gets
+ * no failover_delay.
  *
  * `complete-service` takes the same input, with the measured "start_us", "has_data" and
  * the "checks" and "container_checks" that each unit has passed. It adds the keys for parking and

@@ -21,9 +21,13 @@ from test_bpf_datapath import (
     wait_datapath_active,
     wait_datapath_ready,
 )
+from test_guides import enable_watchdogs
+from test_service import ADD, CLUSTER, SERVER, Services
 from test_status_reasons import wait_status_reason
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
+
+PROGRAMS = [*next_version.PROGRAMS, 'holdfast-work']
 
 
 def build_previous_release():
@@ -37,7 +41,7 @@ def build_previous_release():
         ['git', '-C', lib.TOP, 'cat-file', '-e', commit], stderr=subprocess.DEVNULL, check=False
     ).returncode:
         pytest.skip('there is no git history to build the previous release from')
-    if not os.path.exists(f'{top}/done'):
+    if not all(os.path.exists(f'{top}/build/bin/{name}') for name in PROGRAMS):
         os.makedirs(top, exist_ok=True)
         lib.sh('sh', '-c', f'git -C {lib.TOP} archive {commit} | tar -x -C {top}')
         environment = {
@@ -45,9 +49,8 @@ def build_previous_release():
             for k, v in os.environ.items()
             if k not in ('BUILD', 'MAKEFLAGS', 'MFLAGS', 'MAKELEVEL')
         }
-        targets = [f'build/bin/{name}' for name in next_version.PROGRAMS]
+        targets = [f'build/bin/{name}' for name in PROGRAMS]
         lib.sh('nice', 'make', '-s', 'OPT=-O0', *targets, cwd=top, env=environment)
-        Path(top, 'done').touch()
     return f'{top}/build/bin'
 
 
@@ -122,6 +125,24 @@ def test_two_versions(use_cluster):
     check_no_request_lost(c, w, since)
     check_single_owner(w, start, w.now())
     report(f'outages: {outages[0]:.0f} ms to this version, {outages[1]:.0f} ms to the previous one')
+
+
+@pytest.mark.timeout(2700)
+def test_service_add_omits_what_the_previous_release_rejects(use_cluster):
+    """Only the witness runs the previous release."""
+    previous = build_previous_release()
+    c = use_cluster(Services(3)).up()
+    for name in PROGRAMS:
+        directory = {'holdfastd': 'sbin', 'holdfast': 'bin'}.get(name, 'libexec/holdfast')
+        lib.sh('cp', f'{previous}/{name}', str(c.path('n3', f'/usr/{directory}')))
+    c.create_cluster(CLUSTER.replace('stall_timeout = "1s";', ''))
+    enable_watchdogs(c)
+    c.install_unit(f'ExecStart={SERVER} 8080\nStateDirectory=shop')
+    output = c.run('n1', f'{ADD} --local-data')
+    assert 'restarts the service, because a node has an older version' in output, output
+    assert 'When all nodes are upgraded, set\nfailover_delay' in output, output
+    assert 'The health check of' in output, output
+    c.wait_healthy()
 
 
 def test_unknown_version(use_cluster):

@@ -446,13 +446,14 @@ static void set_waiting_keys(struct service *s, char **text, bool has_data, unsi
 	const struct resource_config *unit = find_unit(config, s->unit);
 	const struct group_config *group = &config->groups[unit->group];
 	bool parks = config_can_lose_quorum(config) && config_can_park_group(config, unit->group);
+	bool waits = parks || (has_data && !field_get_bool(s->input, "delay_needs_parking"));
 	unsigned int delay_s =
 		MAX(MIN(start_s, FAILOVER_DELAY_MAX_S), has_data ? FAILOVER_DELAY_DATA_S : 0);
 
 	(void)snprintf(delay, sizeof delay, "%us", delay_s);
 	if (parks && !group->park_timeout_us)
 		try_group_key(text, group->name, "park_timeout", "1m");
-	if ((parks || has_data) && !unit->everywhere && group->n_nodes > 1 &&
+	if (waits && !unit->everywhere && group->n_nodes > 1 &&
 	    delay_s * USEC_PER_SEC > group->failover_delay_us &&
 	    !config_find_delay_obstacle(config, unit->group))
 		try_group_key(text, group->name, "failover_delay", delay);
