@@ -333,7 +333,25 @@ static bool restart_units(struct service *s)
 	return true;
 }
 
-/* Returns false with s->failure. Sets the plan's options "start_us", "checks" and "has_data". */
+/*
+ * Returns the part of the start that shows how busy the host was, and not how slow the service is:
+ * the time outside systemd's job, and the unit's wait for a processor.
+ */
+static json_int_t measure_contention_us(const struct service *s, const struct start_times *t)
+{
+	const json_t *start =
+		field_get_object(service_run_step(s, s->node, s->unit, "inspect", NULL), "start");
+
+	if (!start)
+		return 0;
+	return MAX(t->online - t->began - field_get_int(start, "activation_us"), 0) +
+	       field_get_int(start, "cpu_wait_us");
+}
+
+/*
+ * Returns false with s->failure. Sets the plan's options "start_us", "contention_us", "checks" and
+ * "has_data".
+ */
 static bool follow_start(struct service *s, json_int_t since)
 {
 	bool started = service_needs_restart(s) ||
@@ -354,6 +372,8 @@ static bool follow_start(struct service *s, json_int_t since)
 	settled_at = ha_time_add(clock_boottime(), SETTLE_US);
 	if (!s->unchecked && !wait_for_answers(s, since, &answers))
 		return false;
+	(void)json_object_set_new(s->options, "contention_us",
+				  json_integer(started ? measure_contention_us(s, &t) : 0));
 	(void)poll(NULL, 0, ha_time_poll_timeout_ms(settled_at, clock_boottime()));
 	/* A check is tried about once a second, so it may pass up to a second late. */
 	t.checked = t.checked ?: answers.reachable ? answers.at_us : 0;

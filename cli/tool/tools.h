@@ -71,9 +71,9 @@ int edit_add_group_main(int argc, char **argv);
  * reason in "not_isolated_because". With "delay_needs_parking", a group that cannot be parked gets
  * no failover_delay.
  *
- * `complete-service` takes the same input, with the measured "start_us", "has_data" and
- * the "checks" and "container_checks" that each unit has passed. It adds the keys for parking and
- * the monitors.
+ * `complete-service` takes the same input, with the measured "start_us", the part of it that is due
+ * to a busy host ("contention_us"), "has_data" and the "checks" and "container_checks" that each
+ * unit has passed. It adds the keys for parking and the monitors.
  */
 int service_plan_main(int argc, char **argv);
 /*

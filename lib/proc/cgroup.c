@@ -516,10 +516,14 @@ uint64_t cgroup_read_cpu_usage_us(int cgroup)
 	return read_counter(cgroup, "cpu.stat", "usage_usec ");
 }
 
+uint64_t cgroup_read_cpu_wait_us(int cgroup)
+{
+	return read_counter(cgroup, "cpu.pressure", "total=");
+}
+
 uint64_t cgroup_read_stall_time_us(int cgroup)
 {
-	return read_counter(cgroup, "cpu.pressure", "total=") +
-	       read_counter(cgroup, "memory.pressure", "total=") +
+	return cgroup_read_cpu_wait_us(cgroup) + read_counter(cgroup, "memory.pressure", "total=") +
 	       read_counter(cgroup, "io.pressure", "total=");
 }
 

@@ -86,6 +86,8 @@ uint64_t cgroup_read_cpu_usage_us(int cgroup);
  * disks. Returns 0 if the kernel has no pressure stall information.
  */
 uint64_t cgroup_read_stall_time_us(int cgroup);
+/* Like cgroup_read_stall_time_us(), but counts only the wait for a processor. */
+uint64_t cgroup_read_cpu_wait_us(int cgroup);
 
 /*
  * Returns whether cgroup_open_base_dir() has moved processes into this open cgroup. The sockets

@@ -80,7 +80,7 @@ def c(use_cluster):
 
 @pytest.mark.slow
 def test_service_outlasts_network_outages(c):
-    c.install_unit(f'ExecStartPre=sleep 1\nExecStart={SERVER} 8080')
+    c.install_unit(f'ExecStartPre=sleep 3\nExecStart={SERVER} 8080')
     assert c.add_service()['tolerated_pause_us'] > 1000000
     c.change_config('s/failover_delay = ".s"/failover_delay = "50s"/')
     pid = c.main_pid('n1')

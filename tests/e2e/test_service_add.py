@@ -219,3 +219,17 @@ def test_disk_must_have_the_data(use_cluster):
         c.run('n1', f'holdfast group move app {node}')
         c.expect_answer(ADDRESS, 'n1')
     c.run('n1', 'findmnt --target "/srv/it\'s;more" | grep /dev/loop')
+
+
+@pytest.mark.slow
+def test_busy_host_does_not_lengthen_the_failover_delay(c):
+    """Field case keep-6. The start needs little work, but has to share its processor."""
+    work = 'python3 -c "import time\\nwhile time.process_time() < 0.4: pass"'
+    c.install_unit(f'CPUAffinity=0\nExecStartPre={work}\nExecStart={SERVER} 8080')
+    load = 'taskset -c 0 sh -c "while ! pgrep -f http[.]server; do timeout 0.2 yes; done"'
+    for _ in range(5):
+        c.run('n1', f'systemd-run -p StandardOutput=null -p RuntimeMaxSec=60 {load}')
+    result = json.loads(c.run('n1', f'{ADD} --check none --isolate --json 2>/dev/null'))
+    began, online = (c.events('n1', f'resource-{name}')[-1] for name in ('starting', 'online'))
+    assert online['boot_us'] - began['boot_us'] > 1000000, 'the host was not busy'
+    assert result['failover_delay_us'] == 0

@@ -646,6 +646,14 @@ static json_t *plan_addition(struct service *s, const char *wanted)
 	return plan ?: make_error("NotChanged", status_string_to_json(s->errmsg));
 }
 
+/* A host that is busy during the one measured start must not delay every later failover. */
+static unsigned int get_own_start_s(const json_t *input)
+{
+	json_int_t us = field_get_int(input, "start_us") - field_get_int(input, "contention_us");
+
+	return (unsigned int)MIN((uint64_t)MAX(us, 0) / USEC_PER_SEC, TIMEOUT_MAX_S);
+}
+
 /* Adds what is known only when the service runs: its start time, and the checks that it passes. */
 static json_t *plan_completion(struct service *s)
 {
@@ -663,7 +671,7 @@ static json_t *plan_completion(struct service *s)
 				  json_string("the service was removed meanwhile"));
 	s->progress_timeout = has_data ? "10m" : "1m";
 	text = check_alloc(strdup(s->text));
-	set_waiting_keys(s, &text, has_data, get_seconds(s->input, "start_us"));
+	set_waiting_keys(s, &text, has_data, get_own_start_s(s->input));
 	if (*s->url && has_data && !unit->everywhere) {
 		remove_entry(&text, NULL, "monitors", name_monitor(s, s->unit, CHECK_SUFFIX, name));
 		(void)json_object_set_new(checks, s->unit, make_url_check(s));

@@ -2,6 +2,7 @@
 /* The steps of `holdfast service add` that holdfastd runs on each node (method UnitStep). */
 #include "lib/resource/isolation.h"
 #include "cli/service/node/standby.h"
+#include "lib/proc/cgroup.h"
 
 #include <errno.h>
 #include <string.h>
@@ -67,6 +68,27 @@ static json_t *find_leak(const char *unit)
 	return status_string_to_json(leak);
 }
 
+static json_int_t get_timestamp_us(const char *unit, const char *property)
+{
+	uint64_t us = 0;
+
+	if (sd_bus_get_property_trivial(unit_get_bus(), MANAGER_NAME, unit_get_path(unit),
+					UNIT_INTERFACE, property, NULL, 't', &us) < 0)
+		return 0;
+	return (json_int_t)us;
+}
+
+/* Returns how long systemd took to start the unit, and how long the unit has waited for a CPU. */
+static json_t *measure_start(const char *unit)
+{
+	_cleanup_close_ int cgroup = cgroup_open_unit(unit);
+
+	return json_pack("{s:I, s:I}", "activation_us",
+			 get_timestamp_us(unit, "ActiveEnterTimestampMonotonic") -
+				 get_timestamp_us(unit, "InactiveExitTimestampMonotonic"),
+			 "cpu_wait_us", (json_int_t)cgroup_read_cpu_wait_us(cgroup));
+}
+
 /* Predicts the leaks that the unit would have without the restrictions of --isolate (K26). */
 static json_t *predict_leak(const char *unit)
 {
@@ -83,7 +105,7 @@ static json_t *inspect_unit(const char *unit, const json_t *parameters)
 {
 	json_auto_t *profile = profile_find(unit, false);
 
-	return json_pack("{s:s, s:b, s:b, s:b, s:o, s:o, s:I, s:I, s:b, s:s, s:s, s:o}",
+	return json_pack("{s:s, s:b, s:b, s:b, s:o, s:o, s:I, s:I, s:b, s:s, s:s, s:o, s:o}",
 			 "load_state", unit_get_string(unit, UNIT_INTERFACE, "LoadState"),
 			 "running", unit_is_running(unit), "enabled", unit_is_enabled(unit),
 			 "mounted",
@@ -93,7 +115,8 @@ static json_t *inspect_unit(const char *unit, const json_t *parameters)
 			 get_limit_us(unit, "TimeoutStopUSec"), "allows_private_mounts",
 			 allows_private_mounts(unit), "no_isolation",
 			 field_get_string(profile, "no_isolation"), "advice",
-			 field_get_string(profile, "advice"), "predicted_leak", predict_leak(unit));
+			 field_get_string(profile, "advice"), "start", measure_start(unit),
+			 "predicted_leak", predict_leak(unit));
 }
 
 /* Calls systemctl, because only systemctl also handles init scripts. */
