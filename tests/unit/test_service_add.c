@@ -198,6 +198,20 @@ TEST(service_is_isolated_unasked_only_if_its_group_can_then_be_parked)
 	assert_has(plan("add-service", WITH_FENCING(""), ADDRESS), "unit = \"" UNIT "\";\n");
 }
 
+TEST(service_that_joins_a_reserved_disk_is_isolated_in_addition_to_its_watchdog)
+{
+	const char *text = plan(
+		"add-service",
+		WITH_WATCHDOG "groups = ( { name = \"data\"; resources = (\n"
+			      "{ type = \"fip\"; name = \"ip\"; address = \"10.0.0.100/24\"; },\n"
+			      "{ type = \"disk\"; name = \"disk\"; mount_point = \"/srv\";\n"
+			      "device = \"/dev/disk/by-id/wwn-1\"; reservation = true; } ); } );\n",
+		ADDRESS);
+
+	assert_has(text, BEST_EFFORT);
+	assert_has(COMPLETE(text, "'has_data': true"), "park_timeout");
+}
+
 /* ---- the findings on a node ---- */
 
 static struct node {
