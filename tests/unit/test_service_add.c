@@ -61,8 +61,9 @@ static json_t *run_tool(const char *subcommand, const char *text, const char *fi
 #define WITH_WITNESS                           \
 	"cluster = { name = \"c\"; };\n" NODES \
 	",\n  { name = \"n3\"; links = [ \"10.0.0.3\" ]; witness = true; } );\n"
-#define ADDRESS "'address': '10.0.0.100/24'"
-#define DISK	"'disk': '/dev/disk/by-id/wwn-1', 'mount_point': '/srv/data'"
+#define WITH_WATCHDOG WITH_WITNESS "agent = { watchdog = { device = \"/dev/watchdog\"; }; };\n"
+#define ADDRESS	      "'address': '10.0.0.100/24'"
+#define DISK	      "'disk': '/dev/disk/by-id/wwn-1', 'mount_point': '/srv/data'"
 
 /* Returns the planned configuration, or the name and the message of the error. */
 static const char *plan(const char *subcommand, const char *text, const char *fields)
@@ -126,14 +127,15 @@ TEST(removal_keeps_the_resources_that_the_administrator_has_added)
 TEST(service_with_data_waits_for_a_paused_node_even_if_it_cannot_be_parked)
 {
 	const char *plain = plan("add-service", WITH_WITNESS, ADDRESS ", 'mode': 'isolate'");
-	const char *disk =
-		plan("add-service", WITH_WITNESS, ADDRESS ", " DISK ", 'mode': 'isolate'");
+	const char *disk = plan("add-service", WITH_WATCHDOG, ADDRESS ", " DISK);
 
 	assert_has(COMPLETE(plain, "'has_data': true"), "failover_delay = \"3s\";");
 	assert_has(COMPLETE(plain, "'has_data': true"), "park_timeout = \"1m\";");
 	assert_lacks(COMPLETE(plain, "'has_data': false"), "failover_delay");
 	assert_has(disk, "failover_delay = \"3s\";");
 	assert_lacks(disk, "park_timeout");
+	disk = plan("add-service", WITH_WITNESS, ADDRESS ", " DISK ", 'mode': 'isolate'");
+	assert_has(disk, "park_timeout");
 }
 
 TEST(failover_delay_follows_the_services_of_the_group)
@@ -151,9 +153,8 @@ TEST(failover_delay_follows_the_services_of_the_group)
 	assert_lacks(plan("remove-service", text, "'mode': ''"), "failover_delay");
 }
 
-#define WITH_WATCHDOG WITH_WITNESS "agent = { watchdog = { device = \"/dev/watchdog\"; }; };\n"
-#define DECLINED      "'not_isolated_because': 'of an option'"
-#define BEST_EFFORT   "isolate_on_quorum_loss = true; best_effort_isolation = true;"
+#define DECLINED    "'not_isolated_because': 'of an option'"
+#define BEST_EFFORT "isolate_on_quorum_loss = true; best_effort_isolation = true;"
 #define FENCED_NODE(n)                                        \
 	"{ name = \"n" n "\"; links = [ \"10.0.0." n "\" ]; " \
 	"fence = ( { devices = \"pdu:" n "\"; } ); }"
