@@ -269,7 +269,7 @@ static bool dispatch_resource_event(struct core *c, const struct core_event *eve
 		leak_on_check_result(c, event);
 		break;
 	case CORE_EVENT_RESERVATION:
-		reservation_on_reading(c, event);
+		group_on_reservation_reading(c, event);
 		break;
 	case CORE_EVENT_UPGRADE:
 		group_on_upgrade(c, event);

@@ -86,7 +86,8 @@ enum park_end reservation_reason_to_stop(const struct core *c, uint16_t group);
 /* These two are for a parked group. */
 void reservation_send_readings(struct core *c, uint16_t group);
 ha_time reservation_next_deadline(const struct core *c, uint16_t group);
-void reservation_on_reading(struct core *c, const struct core_event *event);
+/* Records the answer to a reading. Returns false if no parked group is waiting for it. */
+bool reservation_accept_reading(struct core *c, const struct core_event *event);
 /* Whether the group uses no reserved disk, or is parked and has recent good readings of all. */
 bool reservation_contains_group(const struct core *c, uint16_t group);
 /* Like reservation_contains_group(), but the readings were sent in the installed view. */
@@ -99,8 +100,7 @@ void group_on_resource_done(struct core *c, const struct core_event *event);
 void group_on_resource_lost(struct core *c, const struct core_event *event);
 void group_on_upgrade(struct core *c, const struct core_event *event);
 void group_time_out_operations(struct core *c);
-/* Stops a parked group (L30). `text` may be NULL, or replaces the usual text for `reason`. */
-void group_end_parking(struct core *c, uint16_t group, enum park_end reason, const char *text);
+void group_on_reservation_reading(struct core *c, const struct core_event *event);
 /*
  * Marks the group as failed here. All its resources are stopped, and the coordinator places the
  * group elsewhere (G6). `resource` is the resource that failed, or UINT16_MAX. `cause` is

@@ -201,6 +201,8 @@ static void objects_to_core(const struct config *config, struct core_config *ret
 		ret->resources[i].recheck = choose_recheck(&config->resources[i]);
 		ret->resources[i].restart_if_found =
 			config->resources[i].isolated && !config->resources[i].type->get_unit;
+		ret->resources[i].parks_only_checked = config->resources[i].best_effort_isolation &&
+						       config->takeover != TAKEOVER_FENCE;
 		ret->resources[i].reserved = resource_uses_reservation(&config->resources[i]);
 		ret->resources[i].reset_if_blocking = ret->resources[i].reserved &&
 						      config->watchdog.device &&

@@ -52,7 +52,7 @@ GROUP = """{ name = "%(name)s"; failover_limit = 0; %(parking)s resources = (
   { type = "disk"; name = "%(name)s-disk"; %(disk)s
     mount_point = "/srv/%(name)s"; reservation = true; },
   { type = "systemd"; name = "%(name)s-ledger"; unit = "ledger-%(name)s.service";
-    isolate_on_quorum_loss = true;
+    isolate_on_quorum_loss = true; read_only_shares = true;
     depends = [ "%(name)s-ip", "%(name)s-disk" ]; } ); }"""
 UNIT = '[Service]\nExecStart=/usr/local/sbin/ledger /srv/%s %s 500\n'
 

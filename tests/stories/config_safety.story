@@ -216,6 +216,10 @@ story a group with a volume is parked if its other resources are contained too (
 	core(n0).groups[g0].park_timeout_us = 0
 	a group with a volume and "{ name = 'd'; type = 'disk'; device = '/dev/sdb'; \
 		mount_point = '/srv'; reservation = true; }"
+	g has "park_timeout = '9s';"; core(n0).groups[g0].park_timeout_us = 9s
+	core(n0).resources[r1].reserved; not core(n0).groups[g0].parking_hashed
+	a group with a volume and "{ name = 'd'; type = 'disk'; device = '/dev/sdb'; \
+		mount_point = '/srv'; }"
 	g has "park_timeout = '9s';"; core(n0).groups[g0].park_timeout_us = 0
 	a cluster of three; add the group g with FIP("ip"); it runs; g has "park_timeout = '9s';"
 	core(n0).groups[g0].parking_hashed; the objects differ

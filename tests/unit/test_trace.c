@@ -70,6 +70,7 @@ static void make_objects(struct core_config *c)
 							.final_alone = true,
 							.reset_if_blocking = true,
 							.reserved = true,
+							.parks_only_checked = true,
 							.restart_if_found = true,
 							.purpose = PURPOSE_SERVICE,
 							.start_timeout_us = 5,

@@ -344,7 +344,8 @@ static void log_maintenance_change(struct core *c, uint16_t group)
 	g->maintenance_logged = suspended;
 }
 
-void group_end_parking(struct core *c, uint16_t group, enum park_end reason, const char *text)
+/* `text` may be NULL, or replaces the usual text for `reason`. */
+static void end_parking(struct core *c, uint16_t group, enum park_end reason, const char *text)
 {
 	static const char *const reasons[] = {
 		[PARK_END_UNASSIGNED] = "it is no longer assigned to this node",
@@ -363,12 +364,22 @@ void group_end_parking(struct core *c, uint16_t group, enum park_end reason, con
 	set_group_goal(c, group, false);
 }
 
+void group_on_reservation_reading(struct core *c, const struct core_event *event)
+{
+	if (!reservation_accept_reading(c, event))
+		return;
+	if (!event->reservation.held)
+		end_parking(c, c->cfg.resources[event->reservation.resource].group,
+			    PARK_END_RESERVATION, event->reservation.text);
+	core_set_pending(c, TODO_GROUPS | TODO_AGAIN);
+}
+
 static void update_parked_group(struct core *c, uint16_t group)
 {
 	enum park_end reason = parking_reason_to_stop(c, group);
 
 	if (reason)
-		group_end_parking(c, group, reason, NULL);
+		end_parking(c, group, reason, NULL);
 	else
 		reservation_send_readings(c, group);
 }

@@ -36,10 +36,23 @@ static enum park_end reason_to_give_up(const struct core *c, uint16_t group)
 	return c->groups.entries[group].abandoned ? PARK_END_DATA : PARK_END_NONE;
 }
 
+/* A leak is found only at the end of a start (K23), so the watchdog must cover the start (K26). */
+static bool has_unchecked_start(const struct core *c, uint16_t group)
+{
+	const struct group *g = &c->groups.entries[group];
+
+	for (uint16_t i = g->first; i < g->first + g->n; i++)
+		if (c->cfg.resources[i].parks_only_checked &&
+		    c->groups.resources[i].state == RESOURCE_STARTING)
+			return true;
+	return false;
+}
+
 static bool is_filtered(const struct core *c, uint16_t group)
 {
 	return (c->cfg.kernel || c->simulated) && !c->groups.entries[group].unfiltered &&
-	       !c->desired.groups[group].leak && !leak_get_local(c, group);
+	       !c->desired.groups[group].leak && !leak_get_local(c, group) &&
+	       !has_unchecked_start(c, group);
 }
 
 /* A service that this daemon has not started yet may run without isolation (G22). */

@@ -88,26 +88,21 @@ ha_time reservation_next_deadline(const struct core *c, uint16_t group)
 	return t;
 }
 
-void reservation_on_reading(struct core *c, const struct core_event *event)
+bool reservation_accept_reading(struct core *c, const struct core_event *event)
 {
 	uint16_t i = event->reservation.resource;
 
 	if (i >= c->cfg.n_resources)
-		return;
-	uint16_t group = c->cfg.resources[i].group;
+		return false;
 	struct reservation_reading *r = &c->groups.resources[i].reading;
 
-	if (!group_is_parked(&c->groups.entries[group]) || !r->pending ||
+	if (!group_is_parked(&c->groups.entries[c->cfg.resources[i].group]) || !r->pending ||
 	    r->sent_at.us != event->reservation.sent_at.us)
-		return;
+		return false;
 	r->pending = false;
-	core_set_pending(c, TODO_GROUPS | TODO_AGAIN);
-	if (!event->reservation.held) {
-		group_end_parking(c, group, PARK_END_RESERVATION, event->reservation.text);
-		return;
-	}
-	r->confirmed_at = r->sent_at;
+	r->confirmed_at = event->reservation.held ? r->sent_at : HA_TIME_ZERO;
 	r->confirmed_epoch = r->sent_epoch;
+	return true;
 }
 
 bool reservation_contains_group(const struct core *c, uint16_t group)

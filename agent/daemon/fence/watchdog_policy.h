@@ -18,7 +18,7 @@
 struct watchdog_input {
 	bool progress;	  /* the core has run since the last call and has no overdue deadline */
 	bool all_offline; /* every local group is OFFLINE */
-	/* `all_offline` will probably be true in a moment, so an expiry is not reported yet (L43). */
+	/* `all_offline` may be true in a moment, so an expiry is not reported yet (L43). */
 	bool undecided;
 	ha_time lease_until;
 };

@@ -174,6 +174,7 @@ static void serialize_resource_config(struct codec *c, struct core_resource_conf
 	codec_bits_u8(c, &flags, 2, &r->purpose);
 	codec_bit(c, &flags, &r->restart_if_found);
 	codec_bit(c, &flags, &r->reserved);
+	codec_bit(c, &flags, &r->parks_only_checked);
 	codec_bits_end(c, &flags);
 	codec_u8(c, &r->start_retries);
 	codec_u8(c, &r->stop_retries);
