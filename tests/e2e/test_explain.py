@@ -180,6 +180,21 @@ def are_events_replicated(c, node):
     return all((n, at) in known for n, last in zip(c.names, newest) for at in last)
 
 
+def measure_stop_ms(c, owner, since):
+    """Returns how long the owner took to stop the group.
+
+    A planned outage is reported from the beginning of the stop. The floating IP answers until the
+    kernel removes it, which waits while any process of the machine changes a network interface.
+    """
+    events = call_method(c, owner, 'GetEvents', limit=200)['events']
+    own = [e for e in events if e['origin'] == owner and e['boot_us'] >= since]
+    began, ended = (
+        next(e['boot_us'] for e in own if e['name'] == name)
+        for name in ('group-stopping', 'group-offline')
+    )
+    return (ended - began) / 1000
+
+
 def run_fault(c, w, name):
     """Injects and repairs one fault. Returns the owner, the bounds of the observed outage in ms,
     and the new entries of the failover list.
@@ -207,7 +222,9 @@ def run_fault(c, w, name):
         fault.end(c, owner)
         wait_steady_service(c, w)
         until = w.now()
-    seen = w.outage_span(since, until)
+    least, most = w.outage_span(since, until)
+    if name in ('moved', 'restarted', 'stopped'):
+        most += measure_stop_ms(c, owner, since)
     if name != 'quorum':
         fault.end(c, owner)
     wait_steady_service(c, w)
@@ -217,7 +234,7 @@ def run_fault(c, w, name):
         for r in call_method(c, other_nodes(c, owner)[0], 'GetFailovers')['failovers']
         if (r['origin'], r['wall_us'], r['group']) not in before
     ]
-    return owner, seen, reported
+    return owner, (least, most), reported
 
 
 def compare_report(name, seen, told):
