@@ -46,9 +46,9 @@ soak/mariadb: ## planned switchovers of MariaDB amid faults [ROUNDS=50] [SEED=1]
 soak/redis soak/mariadb: soak/%: $(PROGRAMS)
 	$(needs) check databases
 	$(call pytest_with,ROUNDS=$(call size,ROUNDS,50,8),tests/e2e/test_ocf_replication.py -k 'test_soak and $*')
-soak/postgres: $(PROGRAMS) $(B)/test/fence_pdu ## PostgreSQL with one standby, with two, and in strict mode, in random faults and routine work [ROUNDS=300] [SEED=1]
+soak/postgres: $(PROGRAMS) $(B)/test/fence_pdu ## PostgreSQL in five configurations, in random faults, outages, pauses and routine work [ROUNDS=300] [SEED=1]
 	$(needs) check databases
-	$(call pytest_with,ROUNDS=$(call size,ROUNDS,300,24),-m stress tests/e2e/test_postgres_soak.py)
+	$(call pytest_with,ROUNDS=$(call size,ROUNDS,300,25),-m stress tests/e2e/test_postgres_soak.py)
 soak/endurance: $(PROGRAMS) ## endurance test with real daemons [MINUTES=10] [FLAPS=200]
 	$(needs) check
 	$(Q)BUILD=$(B) MINUTES=$(call size,MINUTES,10,2) FLAPS=$(call size,FLAPS,200,40) tests/e2e/soak

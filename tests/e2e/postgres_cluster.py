@@ -3,6 +3,7 @@
 
 POSTGRES_VERSION=17 selects the binaries in /usr/lib/postgresql/17.
 """
+import concurrent.futures
 import contextlib
 import glob
 import os
@@ -186,6 +187,14 @@ class Databases(Cluster):
                 return None
 
         return self.wait(f'an answer to {text}', answered)[0]
+
+    def open_session(self, address):
+        def connect():
+            ledger.enter_netns(self.ns('c'))
+            return ledger.Session(address, 60)
+
+        with concurrent.futures.ThreadPoolExecutor(1) as thread:
+            return contextlib.closing(thread.submit(connect).result())
 
     def database(self, node):
         return next(iter((self.status(node) or {}).get('databases', [])), None) or {

@@ -1,7 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests a PostgreSQL primary that outlasts its lease (docs/design/parking.md, L40 and L41)."""
-import concurrent.futures
-import contextlib
 import signal
 import time
 
@@ -12,15 +10,6 @@ from lib import VIP, report
 from postgres_cluster import Databases, pair
 
 pytestmark = [pytest.mark.root, pytest.mark.netns, pytest.mark.slow]
-
-
-def open_session(c, address):
-    def connect():
-        ledger.enter_netns(c.ns('c'))
-        return ledger.Session(address, 60)
-
-    with concurrent.futures.ThreadPoolExecutor(1) as thread:
-        return contextlib.closing(thread.submit(connect).result())
 
 
 def block_all(c, blocked=True):
@@ -40,7 +29,7 @@ def test_primary_continues_after_an_outage():
     with pair() as c:
         primary = c.settle()
         postmaster = c.postmaster(primary)
-        with open_session(c, VIP) as floating, open_session(c, c.address(primary, 0)) as direct:
+        with c.open_session(VIP) as floating, c.open_session(c.address(primary, 0)) as direct:
             for seconds in 1, 5, 30:
                 resumed = len(c.events(primary, 'group-unparked'))
                 block_all(c)
@@ -59,7 +48,7 @@ def test_connection_that_the_parked_server_closes_is_not_left_hanging():
     """The server's last message reaches the client when the group resumes (K25)."""
     with pair() as c:
         c.settle()
-        with open_session(c, VIP) as session:
+        with c.open_session(VIP) as session:
             session.ask("SET idle_session_timeout = '3s'")
             block_all(c)
             time.sleep(4)

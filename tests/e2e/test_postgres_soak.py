@@ -3,11 +3,17 @@
 
 No acknowledged row may be missing from the primary after any round. At the end, all rows must also
 be on each standby, and in a restore from the first base backup and the WAL archive. The soak test
-also fails if the client waits too long (WAIT_LIMIT_MS) in a round that measures the wait.
+also fails if the client waits too long (WAIT_LIMIT_MS) in a round that measures the wait, or if
+a replaced primary answers a query.
+
+Half of the rounds are network outages and pauses (postgres_disturbances.py). Unless such a round
+outlasts a timer that allows it, no server may restart, the primary may not move, and an open
+session must survive.
 
 ROUNDS is the total number of random rounds, SEED repeats a run, and ONLY is a regular expression
 that selects steps by name.
 """
+import collections
 import contextlib
 import glob
 import json
@@ -19,12 +25,21 @@ import shutil
 import signal
 import statistics
 import time
+import typing
 
 import pytest
 
 import data_disk
 import ledger
+from disturbances import describe_restarts
 from lib import BIN, VIP, Failure, check, report, sh
+from postgres_disturbances import (
+    DISTURBANCES,
+    StaleReads,
+    choose_duration,
+    disturb_network,
+    set_blocked,
+)
 from test_postgres_hangs import find_sender, lose_standby_in_shutdown, suspend, wait_killed
 from test_postgres_operations import (
     BlockDeviceDatabases,
@@ -37,9 +52,24 @@ from test_postgres_replication import crash_server, write_rows
 
 pytestmark = pytest.mark.root
 
-# The options of `holdfast postgres create` for each mode.
-MODES = {'pair': [], 'quorum': ['--standby', 'n2,n3'], 'strict': ['--strict']}
 
+class Mode(typing.NamedTuple):
+    options: tuple = ()  # for `holdfast postgres create`
+    detection: str = '300ms'  # None selects the default
+    park_timeout: int = 60  # seconds; `holdfast postgres create` writes this value
+    failover_delay: int = 0  # seconds
+
+
+MODES = {
+    'pair': Mode(),
+    'quorum': Mode(('--standby', 'n2,n3')),
+    'strict': Mode(('--strict',)),
+    'defaults': Mode(detection=None),
+    'delay': Mode(park_timeout=9, failover_delay=3),
+}
+Server = collections.namedtuple('Server', 'node pid')
+
+# A failover_delay and the detection time beyond that of Mode() are added to this limit.
 WAIT_LIMIT_MS = 5000
 # The detection of a suspended server alone takes up to 5 s (U45), which is added to the limit.
 DETECTION_MS = {'fault_server_hangs': 5000, 'fault_process_hangs': 5000}
@@ -51,15 +81,24 @@ ARCHIVE_COMMAND = (
 
 
 class SoakCluster(BlockDeviceDatabases):
-    def __init__(self, mode, seed):
+    def __init__(self, mode, seed, **settings):
+        self.settings = MODES[mode]._replace(**settings)
+        # The window is as short as the detection time allows.
+        flap_window = '5s' if self.settings.detection else '16s'
         super().__init__(
+            detection=self.settings.detection,
             witnesses=() if mode == 'quorum' else ['n3'],
-            extra='takeover = "lease"; flap_limit = 8; flap_window = "5s";',
+            extra=f'takeover = "lease"; flap_limit = 8; flap_window = "{flap_window}";',
         )
         self.PAIR = tuple(node for node in self.names if node not in self.witnesses)
         self.mode, self.seed, self.random = mode, seed, random.Random(f'{mode} {seed}')
         self.archive = make_directory(f'{self.dir}/archive')
         self.backups = make_directory(f'{self.dir}/backups')
+        self.timers = {}  # name -> seconds
+        self.primary = None  # at the beginning of the round
+        self.outage_ended = 0  # No client can be served during a network outage.
+        self.stale_reads = None
+        self.outcomes = collections.Counter()  # of the disturbances
 
     def set_up(self):
         super().set_up()
@@ -67,10 +106,39 @@ class SoakCluster(BlockDeviceDatabases):
         for node in self.PAIR:
             self.add_line(node, 'postgresql.conf', 'archive_mode = on')
             self.add_line(node, 'postgresql.conf', f"archive_command = '{command}'")
-        self.create(*MODES[self.mode])
+        self.create(*self.settings.options)
+        self.set_timers()
         self.write()
+        self.stale_reads = StaleReads(self)
         self.take_backup(self.settle(), 'first')
         return self
+
+    def set_timers(self):
+        park_timeout, delay = self.settings.park_timeout, self.settings.failover_delay
+        if (park_timeout, delay) != (Mode().park_timeout, 0):
+            keys = f'park_timeout = "{park_timeout}s"; failover_delay = "{delay}s";'
+            self.change('park_timeout = "1m";', keys)
+        status = self.status('n1')
+        self.timers = {
+            'detection_time': status['timeout_us'] / 1e6,
+            'lease': status['lease_us'] / 1e6,
+            'park_timeout': park_timeout,
+            'failover_delay': delay,
+        }
+
+    def extra_failover_ms(self):
+        return (self.timers['failover_delay'] + self.timers['detection_time'] - 0.3) * 1000
+
+    def servers(self, primary):
+        standbys = {f'the server of {n}': Server(n, self.postmaster(n)) for n in self.PAIR}
+        return standbys | {'the primary': Server(primary, self.postmaster(primary))}
+
+    def has_resumed(self, node, log_offset):
+        return f'group db has resumed on {node}' in self.log(node)[log_offset:]
+
+    def check_rows(self, what):
+        super().check_rows(what)
+        check(not self.stale_reads.found, f'stale-read: {what}: {self.stale_reads.found[:3]}')
 
     def wait_written(self, by=None, since=None):
         return super().wait_written(by or self.PAIR, since)
@@ -288,6 +356,24 @@ def fault_replaced_disk(c, node):
     c.boot(node)
 
 
+def fault_while_parked(c, node):
+    """Injects another fault during a network outage, and ends the outage before the repair."""
+    fault = c.random.choice(
+        (fault_power, fault_daemon_killed, fault_server_killed, fault_supervisor_killed)
+    )
+    print(f'{fault.__name__} while the primary is parked')
+    phases = fault(c, node)
+    set_blocked(c, c.names, True)
+    time.sleep(c.timers['lease'] * c.random.uniform(0.5, 3))
+    next(phases)
+    time.sleep(c.random.random() * 0.5)
+    # The port of a node without power is down, and cannot forward.
+    set_blocked(c, [n for n in c.names if n != node or fault is not fault_power], False)
+    c.outage_ended = time.monotonic()
+    yield
+    next(phases, None)
+
+
 # ---- Routine work ----
 
 
@@ -348,11 +434,35 @@ def routine_backup(c, node):
     yield
 
 
-STEPS = [
-    step
-    for name, step in globals().items()
-    if name.startswith(('fault_', 'routine_')) and re.search(os.environ.get('ONLY', ''), name)
-]
+def select(steps):
+    return [step for step in steps if re.search(os.environ.get('ONLY', ''), step.__name__)]
+
+
+STEPS = select(step for name, step in globals().items() if name.startswith(('fault_', 'routine_')))
+
+
+def run_disturbance(c, step, node, seconds):
+    """Returns the client's wait in ms from the repair to the next commit, and the outcome."""
+    before, log_offset = c.servers(c.primary), len(c.log(c.primary))
+    with c.open_session(VIP) as session:
+        must_continue = step(c, node, seconds)
+        repaired = time.monotonic()
+        c.wait_written(since=repaired)
+        after = c.servers(c.settle())
+        wait_ms = c.ledger.longest_wait_ms(repaired, 'client')
+        c.check_rows('after the disturbance')
+        if must_continue:
+            restarts = describe_restarts(before, after)
+            check(not restarts, f'needless-restart: {restarts}')
+            session.ask('SELECT 1')
+    if after['the primary'] != before['the primary']:
+        outcome = 'restarted' if after['the primary'].node == c.primary else 'moved'
+    else:
+        outcome = 'resumed' if c.has_resumed(c.primary, log_offset) else 'kept its lease'
+    c.outcomes[outcome] += 1
+    c.outcomes['had to continue'] += must_continue
+    # In strict mode, commits wait until a stopped primary has recovered and is in sync again.
+    return None if c.mode == 'strict' and outcome in ('restarted', 'moved') else wait_ms, outcome
 
 
 def run_round(c, step, node, repair_early):
@@ -372,7 +482,7 @@ def run_round(c, step, node, repair_early):
     next(phases, None)
     c.settle()
     c.check_rows('after the repair')
-    return c.ledger.longest_wait_ms(since, 'client') if measured else None
+    return c.ledger.longest_wait_ms(max(since, c.outage_ended), 'client') if measured else None
 
 
 def check_restore(c):
@@ -398,23 +508,31 @@ printf '%s\\n' port=5433 fsync=off max_connections=200 "restore_command='cp {c.a
 def soak(c, steps, early_repair_share, wait_limit_ms=math.inf):
     waits, too_long = {}, []
     for number, step in enumerate(steps, 1):
-        primary = c.settle()
+        primary = c.primary = c.settle()
         node = primary if c.random.random() < 0.7 else c.other(primary)
         name = f'{step.__name__}, {"primary" if node == primary else "standby"}'
         title = f'{c.mode}, SEED={c.seed}, round {number} of {len(steps)}: {name} ({node})'
+        if step in DISTURBANCES:
+            timer, seconds = choose_duration(c)
+            title += f' for {seconds:.2f} s, near {timer}'
         try:
             c.remove_saved_directories()
             c.wait_forwarding()
             # Faults this frequent would exceed failover_limit, so reset the failure counts.
             c.cli(primary, 'group', 'start', 'db')
-            wait_ms = run_round(c, step, node, c.random.random() < early_repair_share)
+            if step in DISTURBANCES:
+                wait_ms, outcome = run_disturbance(c, step, node, seconds)
+                title += f': {outcome}'
+            else:
+                wait_ms = run_round(c, step, node, c.random.random() < early_repair_share)
         except (Failure, OSError) as error:
             # The summary of a repeated test shows only the first exception of a chain.
             failure = Failure(f'{error}; {title}; {json.dumps(c.database("n3"))}')
             raise failure.with_traceback(error.__traceback__) from None
         if wait_ms:
             waits.setdefault(name, []).append(wait_ms)
-            if wait_ms >= wait_limit_ms + DETECTION_MS.get(step.__name__, 0):
+            extra_ms = c.extra_failover_ms() + DETECTION_MS.get(step.__name__, 0)
+            if wait_ms >= wait_limit_ms + extra_ms:
                 too_long.append(f'{title}: {wait_ms:.0f} ms')
                 print(sh('tail', '-n150', *(f'{c.dir}/{n}.log' for n in c.names)).stdout)
         print(time.strftime('%T'), title, f'{wait_ms:.0f} ms' if wait_ms else '', flush=True)
@@ -426,8 +544,9 @@ def soak(c, steps, early_repair_share, wait_limit_ms=math.inf):
     check_restore(c)
     report(
         f'{c.mode}: {len(steps)} rounds, {len(c.ledger.acknowledged)} acknowledged rows, none lost'
+        + f'\n    the primary in the disturbances: {dict(sorted(c.outcomes.items()))}'
         + ''.join(
-            f'\n    {name:34} {len(ms):3} times, median {statistics.median(ms):5.0f} ms, '
+            f'\n    {name:41} {len(ms):3} times, median {statistics.median(ms):5.0f} ms, '
             f'longest {max(ms):5.0f} ms'
             for name, ms in sorted(waits.items())
         )
@@ -441,10 +560,24 @@ def test_postgres_faults(use_cluster):
     soak(use_cluster(SoakCluster('pair', seed=1)).set_up(), STEPS, early_repair_share=0)
 
 
+@pytest.mark.slow
+def test_oracles_fail_without_parking(use_cluster):
+    c = use_cluster(SoakCluster('pair', seed=1, park_timeout=0)).set_up()
+    # The primary keeps the filter that it got at its promotion.
+    c.cli('n3', 'group', 'move', 'db', c.other(c.settle()), '--wait')
+    c.timers['park_timeout'], c.primary = Mode().park_timeout, c.settle()
+    with pytest.raises(Failure, match='needless-restart'):
+        run_disturbance(c, disturb_network, c.primary, 2)
+    with pytest.raises(Failure, match='stale-read'):
+        run_round(c, fault_daemon_hangs, c.settle(), repair_early=False)
+
+
 @pytest.mark.stress
 @pytest.mark.timeout(0)
 @pytest.mark.parametrize('mode', MODES)
 def test_postgres_soak(use_cluster, mode):
     c = use_cluster(SoakCluster(mode, os.environ.get('SEED') or random.randrange(1 << 30))).set_up()
     rounds = int(os.environ.get('ROUNDS') or 300) // len(MODES)
-    soak(c, c.random.choices(STEPS, k=rounds), early_repair_share=0.2, wait_limit_ms=WAIT_LIMIT_MS)
+    kinds = [steps for steps in (STEPS, select(DISTURBANCES)) if steps]
+    steps = [c.random.choice(c.random.choice(kinds)) for _ in range(rounds)]
+    soak(c, steps, early_repair_share=0.2, wait_limit_ms=WAIT_LIMIT_MS)

@@ -5,9 +5,9 @@ import time
 from admin_oracles import Violation, check_healthy
 from admin_rigs import ADDED, FAILOVER_DELAY, PARK_TIMEOUT
 from admin_steps import HOST, action, any_node, is_idle_and_isolated
+from disturbances import describe_restarts, must_outlast_outage, must_outlast_pause
 
 BOTH_WAYS = ('iifname', 'oifname')
-REJOIN = 2.5  # seconds that the nodes may need to find each other again
 # The package stops `app` for SECONDS. Like Debian's packages, it does not start a disabled unit.
 UPGRADE = r"""mkdir -p package/DEBIAN; cd package/DEBIAN
 printf 'Package: soak\nVersion: 1\nArchitecture: all\nMaintainer: a\nDescription: a\n' >control
@@ -38,20 +38,17 @@ def disconnect(s, nodes, seconds):
 def check_outcome(s, before, is_tolerable):
     s.settle(lambda seen, statuses: check_healthy(statuses))
     s.counts['disturbances ' + ('without a restart' if is_tolerable else 'near a limit')] += 1
-    for name, old in before.items():
-        # `service add` chooses the delays of an added group, and a timer's job restarts by itself.
-        if is_tolerable and name not in (ADDED.name, 'job') and s.ledger.newest[name] is not old:
-            raise Violation(
-                'needless-restart',
-                f'{name} on {old.node} was started again on {s.ledger.newest[name].node}',
-            )
+    # `service add` chooses the delays of an added group, and a timer's job restarts by itself.
+    watched = {name: old for name, old in before.items() if name not in (ADDED.name, 'job')}
+    if is_tolerable and (restarts := describe_restarts(watched, s.ledger.newest)):
+        raise Violation('needless-restart', restarts)
 
 
 @action('fault', 3, can_park, lasting=(0.2, 0.3, 0.4, 1, 1.3, 3, PARK_TIMEOUT, PARK_TIMEOUT + 0.3))
 def lose_network(s, p):
     before = dict(s.ledger.newest)
     lasted = disconnect(s, s.rig.names, p.lasting)
-    check_outcome(s, before, lasted < PARK_TIMEOUT - REJOIN)
+    check_outcome(s, before, must_outlast_outage(lasted, PARK_TIMEOUT))
 
 
 @action('fault', 3, can_park, on=any_node, lasting=(0.2, 0.3, 0.4, 0.6, 1.2, 1.3, 1.4))
@@ -60,7 +57,7 @@ def pause_node(s, p):
     s.rig.set_frozen(p.node, True)
     disconnect(s, [p.node], p.lasting)
     s.rig.set_frozen(p.node, False)
-    check_outcome(s, before, time.monotonic() - began < FAILOVER_DELAY)
+    check_outcome(s, before, must_outlast_pause(time.monotonic() - began, FAILOVER_DELAY))
 
 
 @action('routine', 1, has_idle_app, on=HOST, lasting=(0, 0.5, 3))
