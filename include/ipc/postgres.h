@@ -54,7 +54,7 @@ struct postgres_directive {
 	bool stays_online;   /* The group should run, so another primary will follow a demotion. */
 	bool strict;	     /* Commits always need a standby. */
 	bool in_maintenance; /* Maintenance mode applies, so a stalled server is not killed. */
-	bool parked; /* The lease filter blocks the server, so no standby can stream (L41). */
+	bool blocked; /* The lease filter blocks a primary, so no standby can stream (L41). */
 	char peer[NAME_SIZE]; /* the peer to follow, if `follow` is set; otherwise any peer */
 	/* The addresses of the peer, best first, and of this node. Unused entries are "". */
 	char peer_addresses[LINKS_MAX][INET6_ADDRSTRLEN],

@@ -90,8 +90,8 @@ json_t *postgres_directive_to_json(const struct postgres_directive *d)
 		d->follow, "stale", d->stale, "chosen", (json_int_t)d->chosen, "newest_unknown",
 		d->newest_unknown, "recorded", d->recorded, "change", (json_int_t)d->change,
 		"peers", peers_to_json(d), "strict", d->strict, "number", (json_int_t)d->number,
-		"stays_online", d->stays_online, "in_maintenance", d->in_maintenance, "parked",
-		d->parked);
+		"stays_online", d->stays_online, "in_maintenance", d->in_maintenance, "blocked",
+		d->blocked);
 }
 
 int postgres_directive_from_json(const json_t *json, struct postgres_directive *ret)
@@ -126,7 +126,7 @@ int postgres_directive_from_json(const json_t *json, struct postgres_directive *
 	l.number = (uint32_t)json_integer_value(json_object_get(json, "number"));
 	l.stays_online = json_is_true(json_object_get(json, "stays_online"));
 	l.in_maintenance = json_is_true(json_object_get(json, "in_maintenance"));
-	l.parked = json_is_true(json_object_get(json, "parked"));
+	l.blocked = json_is_true(json_object_get(json, "blocked"));
 	l.strict = json_is_true(json_object_get(json, "strict"));
 	*ret = l;
 	return 0;

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests a PostgreSQL primary that outlasts its lease (docs/design/parking.md, L40 and L41)."""
+import os
 import signal
 import time
 
@@ -8,6 +9,7 @@ import pytest
 import ledger
 from lib import VIP, report
 from postgres_cluster import Databases, pair
+from test_postgres_hangs import suspend
 
 pytestmark = [pytest.mark.root, pytest.mark.netns, pytest.mark.slow]
 
@@ -77,6 +79,25 @@ def test_replaced_primary_answers_no_client():
         c.block(old)
         c.wait('the lease to end', lambda: len(c.events(old, 'lease-expired')) > 1)
         assert answers_locally(c, old, 'SELECT pg_is_in_recovery()') == ['t']
+
+
+@pytest.mark.parametrize('stage', ['preparing-shutdown', 'shutting-down'])
+def test_switchover_does_not_wait_for_blocked_replication(stage):
+    """The node gets no lease until the primary has stopped, so the standby cannot answer (L41)."""
+    with pair() as c:
+        old = c.settle()
+        # This process holds the primary in that stage until the lease has ended.
+        process = 'autovacuum launcher' if stage == 'shutting-down' else 'checkpointer'
+        holder = suspend(c, old, process)
+        c.cli(old, 'group', 'move', 'db', c.other(old), '--no-wait')
+        c.wait(stage, lambda: f'-> {stage}' in c.log(old))
+        block_all(c)
+        c.wait('the lease to end', lambda: c.events(old, 'lease-expired'))
+        os.kill(holder, signal.SIGCONT)
+        block_all(c, False)
+        assert c.settle() == c.other(old)
+        assert 'received immediate shutdown request' not in c.log(old)
+        c.check_rows('after the switchover')
 
 
 def test_filter_follows_the_configuration():

@@ -134,7 +134,7 @@ static void step_primary(struct world *w, const struct node *n)
 	struct primary_input input = {.probed_at = get_supervisor_time(w),
 				      .local_lsn = get_position(d, s->wal).lsn,
 				      .strict = w->s->config.volumes[0].strict,
-				      .parked = s->parked,
+				      .blocked = s->parked,
 				      .members = convert_set(w, n->id, s->members, false),
 				      .unusable = convert_set(w, n->id, s->unusable, false),
 				      .timeout_us = 3 * USEC_PER_SEC};

@@ -12,7 +12,7 @@ static struct context_fixture fixture;
 static struct config config;
 static struct databases *databases;
 static struct core_volume_info volume;
-static bool parked;
+static bool has_lease, filters_primary;
 static int sockets[2]; /* the daemon's end and the supervisor's */
 
 FAKE(int, postgres_connect_supervisor)(const char *, const char *)
@@ -22,7 +22,8 @@ FAKE(int, postgres_connect_supervisor)(const char *, const char *)
 
 FAKE(void, core_get_self_info)(const struct core *, ha_time, struct core_self_info *ret)
 {
-	*ret = (struct core_self_info){.view = {.epoch = 5, .members = 3}};
+	*ret = (struct core_self_info){.view = {.epoch = 5, .members = 3},
+				       .lease_valid = has_lease};
 }
 
 FAKE(void, core_get_peer_info)(const struct core *, uint8_t, ha_time, struct core_peer_info *ret)
@@ -35,9 +36,9 @@ FAKE(void, core_get_group_info)(const struct core *, uint16_t, ha_time, struct c
 	*ret = (struct core_group_info){0};
 }
 
-FAKE(bool, core_group_is_parked)(const struct core *, uint16_t)
+FAKE(bool, config_filters_primary)(const struct config *, const struct resource_config *)
 {
-	return parked;
+	return filters_primary;
 }
 
 FAKE(void, core_get_volume_info)(const struct core *, uint8_t, struct core_volume_info *ret)
@@ -154,10 +155,11 @@ TEST(position_is_withdrawn_when_the_supervisor_exits, setup, teardown)
 	assert_false(report.database.verified || report.database.position.lsn || report.in_sync);
 }
 
-TEST(supervisor_learns_that_its_group_is_parked, setup, teardown)
+TEST(supervisor_learns_that_the_filter_blocks_a_primary, setup, teardown)
 {
-	parked = true;
-	assert_true(next_directive().parked);
-	parked = false;
-	assert_false(next_directive().parked);
+	assert_false(next_directive().blocked);
+	filters_primary = true;
+	assert_true(next_directive().blocked);
+	has_lease = true;
+	assert_false(next_directive().blocked);
 }

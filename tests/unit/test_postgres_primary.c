@@ -262,7 +262,7 @@ TEST(parked_primary_keeps_its_standby)
 	struct primary_input in = {.local_lsn = 11,
 				   .standby_lsn = {10},
 				   .members = 1,
-				   .parked = true,
+				   .blocked = true,
 				   .timeout_us = 3 * USEC_PER_SEC};
 	struct primary_state p;
 

@@ -26,7 +26,7 @@ struct directive_state {
 	node_mask members, in_record, unusable, out_of_service, successors;
 	uint32_t working_links; /* the working links to `peer`, one bit per link */
 	uint8_t peer;
-	bool follow, stale, maybe_stale, recorded, stays_online, in_maintenance, parked;
+	bool follow, stale, maybe_stale, recorded, stays_online, in_maintenance, blocked;
 };
 
 struct pg_replica {
@@ -291,8 +291,9 @@ static struct directive_state compute_directive_state(const struct pg_replica *r
 			    &group);
 	state.stays_online = group.desired.target_state == TARGET_ONLINE;
 	state.in_maintenance = group.in_maintenance || node.maintenance;
-	state.parked =
-		core_group_is_parked(ctx->core, ctx->config->resources[database->resource].group);
+	state.blocked =
+		!self.lease_valid &&
+		config_filters_primary(ctx->config, &ctx->config->resources[database->resource]);
 	state.successors = group.successors & peers;
 	state.number = info.directive.number;
 	state.peer = node_mask_has(peers, info.desired.last_owner)
@@ -375,7 +376,7 @@ static void send_directive(struct pg_replica *replica, const struct database_con
 		.follow = state->follow,
 		.stays_online = state->stays_online,
 		.in_maintenance = state->in_maintenance,
-		.parked = state->parked,
+		.blocked = state->blocked,
 		.stale = state->stale,
 		.chosen = state->chosen,
 		.newest_unknown = state->maybe_stale,

@@ -103,7 +103,7 @@ static unsigned int observe_standbys(struct primary_state *p, const struct prima
 	unsigned int near = 0;
 
 	/* The silence of a standby says nothing about it while the primary is blocked (L41). */
-	if (in->parked)
+	if (in->blocked)
 		primary_await_standbys(p, in->probed_at);
 	p->alive = 0;
 	for (unsigned int i = 0; i < STANDBYS_MAX; i++) {
@@ -114,7 +114,7 @@ static unsigned int observe_standbys(struct primary_state *p, const struct prima
 			if (lsn > s->lsn || lsn >= in->local_lsn)
 				s->progress_at = in->probed_at;
 			if (ha_time_since(in->probed_at, s->progress_at) < in->timeout_us &&
-			    !in->parked)
+			    !in->blocked)
 				s->grace_until = ha_time_add(in->probed_at, GAP_US);
 			if (p->local_lsn && lsn >= p->local_lsn)
 				near |= 1U << i;

@@ -36,7 +36,7 @@ struct primary_input {
 	uint64_t standby_lsn[STANDBYS_MAX]; /* flushed by each standby; 0: it is not streaming */
 	bool overridden;	     /* An administrator's setting overrides the commit rule. */
 	bool strict;		     /* Commits always need a standby. */
-	bool parked;		     /* The lease filter blocks the replication. */
+	bool blocked;		     /* The lease filter blocks the replication. */
 	unsigned int members;	     /* standbys whose nodes are cluster members */
 	unsigned int unusable;	     /* standbys that must be repaired before they can stream */
 	unsigned int out_of_service; /* standbys whose nodes cannot take over */

@@ -52,28 +52,28 @@ static struct pg_facts gather_facts(const struct supervisor *sup)
 {
 	const struct postgres_directive *d = &sup->directive;
 
-	return (struct pg_facts){.request = sup->request,
-				 .process = get_process_state(sup),
-				 .last_exit = sup->last_exit,
-				 .stall = sup->found_stall,
-				 .answers = sup->prober.last.sent_at.us,
-				 .in_recovery = sup->prober.last.standby,
-				 .refuses = sup->prober.refusal[0],
-				 .consistent = is_data_consistent(sup),
-				 .has_position = sup->position.timeline,
-				 .restoring_unlogged =
-					 sup->has_unlogged && sup->job.kind == JOB_PROMOTE,
-				 .preparing = sup->job.kind == JOB_PREPARE_SHUTDOWN &&
-					      ha_time_before(clock_boottime(), sup->shutdown_at),
-				 .same_choice = d->chosen == sup->job.result->chosen,
-				 .follow = d->follow,
-				 .stale = d->stale,
-				 .newest_unknown = d->newest_unknown,
-				 .peer_is_member = d->peer_is_member,
-				 .strict = d->strict,
-				 .in_maintenance = d->in_maintenance,
-				 .replaceable = is_replaceable(sup, false),
-				 .replaceable_if_full = is_replaceable(sup, true)};
+	return (struct pg_facts){
+		.request = sup->request,
+		.process = get_process_state(sup),
+		.last_exit = sup->last_exit,
+		.stall = sup->found_stall,
+		.answers = sup->prober.last.sent_at.us,
+		.in_recovery = sup->prober.last.standby,
+		.refuses = sup->prober.refusal[0],
+		.consistent = is_data_consistent(sup),
+		.has_position = sup->position.timeline,
+		.restoring_unlogged = sup->has_unlogged && sup->job.kind == JOB_PROMOTE,
+		.preparing = sup->job.kind == JOB_PREPARE_SHUTDOWN && !d->blocked &&
+			     ha_time_before(clock_boottime(), sup->shutdown_at),
+		.same_choice = d->chosen == sup->job.result->chosen,
+		.follow = d->follow,
+		.stale = d->stale,
+		.newest_unknown = d->newest_unknown,
+		.peer_is_member = d->peer_is_member,
+		.strict = d->strict,
+		.in_maintenance = d->in_maintenance,
+		.replaceable = is_replaceable(sup, false),
+		.replaceable_if_full = is_replaceable(sup, true)};
 }
 
 static void insert_text(const char *pattern, const char *text, char ret[static SENTENCE_SIZE])
@@ -405,7 +405,7 @@ static void update_commit_rule(struct supervisor *sup)
 				      .local_lsn = probe->local_lsn,
 				      .overridden = probe->overridden || !probe->durable,
 				      .strict = sup->directive.strict,
-				      .parked = sup->directive.parked,
+				      .blocked = sup->directive.blocked,
 				      .members = get_member_peers(&sup->directive),
 				      .timeout_us = sup->directive.timeout_ms * USEC_PER_MSEC};
 
