@@ -2,10 +2,12 @@
 """Tests PostgreSQL servers that run but do not work: suspended processes, full disks and WAL that
 cannot be replayed (docs/design/postgres.md, U37 and U45 to U45c).
 """
+import concurrent.futures
 import contextlib
 import ctypes
 import os
 import signal
+import socket
 import time
 
 import pytest
@@ -189,6 +191,39 @@ def test_standby_loses_power_in_switchover(use_cluster, standbys, target):
     c.boot('n2')
     c.wait_pair()
     c.check_rows('in the end')
+
+
+def connect_silently(c, node):
+    """Returns a socket that has sent no startup packet, and the PID of its server process."""
+    def connect():
+        ledger.enter_netns(c.ns('c'))
+        return socket.create_connection((c.address(node, 0), 5432))
+
+    def find_process():
+        return sh('pgrep', '-P', str(c.postmaster(node)), '-f', '^/', check=False).stdout.split()
+
+    with concurrent.futures.ThreadPoolExecutor(1) as thread:
+        sock = thread.submit(connect).result()
+    return sock, int(c.wait('the process of the connection', find_process)[0])
+
+
+@pytest.mark.parametrize('is_suspended', [False, True])
+def test_silent_connection_in_switchover(use_cluster, is_suspended):
+    """PostgreSQL waits for such a connection, and meanwhile accepts no other one (U45c)."""
+    c = use_cluster(Databases()).set_up()
+    c.create()
+    assert c.wait_pair() == 'n1'
+    launcher = suspend(c, 'n1', 'autovacuum launcher')
+    c.cli('n1', 'group', 'move', 'db', 'n2', '--no-wait')
+    c.wait('the shutdown', lambda: 'received fast shutdown request' in c.log('n1'))
+    sock, pid = connect_silently(c, 'n1')
+    with sock:
+        if is_suspended:
+            os.kill(pid, signal.SIGSTOP)
+        os.kill(launcher, signal.SIGCONT)
+        c.wait_group('n3', 'db', current=['n2'])
+    assert 'killed the primary' not in c.log('n1')
+    assert ('received immediate shutdown request' in c.log('n1')) == is_suspended
 
 
 def test_maintenance_mode_leaves_the_servers_alone(use_cluster):

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 #include "agent/drivers/postgres/server.h"
 
+#include "agent/drivers/postgres/files.h"
 #include "agent/drivers/postgres/slots.h"
 #include "agent/drivers/postgres/unlogged.h"
 #include "lib/util/clock.h"
@@ -22,8 +23,10 @@
  * immediate shutdown loses no acknowledged commit.
  */
 #define ESCALATE_US (5 * USEC_PER_SEC)
-#define BLOCK_BEGIN "# Holdfast writes the next lines\n"
-#define BLOCK_END   "# End of the lines of Holdfast\n"
+/* The beginning of the title that a child of the postmaster sets when it knows its task. */
+#define TITLE_PREFIX "postgres: "
+#define BLOCK_BEGIN  "# Holdfast writes the next lines\n"
+#define BLOCK_END    "# End of the lines of Holdfast\n"
 /*
  * Overrides the administrator's value in postgresql.auto.conf. ALTER SYSTEM drops comments but
  * keeps this form, so the unusual value identifies the line.
@@ -522,6 +525,7 @@ static void send_shutdown_signal(struct pg_server *server, int signal)
 	(void)kill(server->process.pid, signal);
 	server->signal = signal;
 	server->escalate_at = ha_time_add(clock_boottime(), ESCALATE_US);
+	server->end_silent_at = ha_time_add(clock_boottime(), SERVER_QUIT_US);
 }
 
 void pg_server_stop(struct pg_server *server, bool urgent)
@@ -542,12 +546,42 @@ bool pg_server_kill_slow_children(struct pg_server *server)
 	return true;
 }
 
+/*
+ * A stopping postmaster waits for each connection that it has accepted during the shutdown, until
+ * the client has sent a startup packet. Such a process has no title yet, and exits without an error
+ * on SIGTERM (U45c).
+ */
+static void end_silent_connections(pid_t postmaster)
+{
+	FILE *children =
+		fopen(PG_PATH("/proc/%d/task/%d/children", (int)postmaster, (int)postmaster), "re");
+	char title[sizeof TITLE_PREFIX];
+	int child;
+
+	if (!children)
+		return;
+	while (fscanf(children, "%d", &child) == 1) /* NOLINT(cert-err34-c) */
+		if (file_read_line(PG_PATH("/proc/%d/cmdline", child), title, sizeof title) &&
+		    strcmp(title, TITLE_PREFIX) != 0)
+			(void)kill(child, SIGTERM);
+	(void)fclose(children);
+}
+
+void pg_server_escalate(struct pg_server *server)
+{
+	if (server->process.pid > 0 && ha_time_reached(server->escalate_at, clock_boottime()))
+		send_shutdown_signal(server, server->signal == SIGINT ? SIGQUIT : SIGKILL);
+}
+
 bool pg_server_poll_exit(struct pg_server *server)
 {
 	if (server->process.pid <= 0)
 		return false;
-	if (ha_time_reached(server->escalate_at, clock_boottime()))
-		send_shutdown_signal(server, server->signal == SIGINT ? SIGQUIT : SIGKILL);
+	pg_server_escalate(server);
+	if (server->signal == SIGINT && ha_time_reached(server->end_silent_at, clock_boottime())) {
+		server->end_silent_at = ha_time_add(clock_boottime(), SERVER_QUIT_US);
+		end_silent_connections(server->process.pid);
+	}
 	proc_watch_process_events(&server->process);
 	return server->process.pid <= 0;
 }

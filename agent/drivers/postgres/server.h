@@ -52,6 +52,8 @@ struct pg_server {
 	ha_time escalate_at;
 	/* when the postmaster's children are killed; zero: not scheduled; NEVER: already done */
 	ha_time kill_children_at;
+	/* when a fast shutdown next ends the connections that have sent nothing */
+	ha_time end_silent_at;
 	int signal; /* the last signal sent */
 	bool own_certificate;
 	/* limits such as max_connections, raised to the primary's values (U55) */
@@ -146,7 +148,9 @@ void pg_server_stop(struct pg_server *server, bool urgent);
  * their time is up and they have been killed (U45c).
  */
 bool pg_server_kill_slow_children(struct pg_server *server);
-/* Escalates a slow shutdown. Returns true if the server has just exited. */
+/* Sends a stronger signal if the shutdown takes too long. Never blocks. */
+void pg_server_escalate(struct pg_server *server);
+/* Advances a shutdown, and escalates a slow one. Returns true if the server has just exited. */
 bool pg_server_poll_exit(struct pg_server *server);
 /*
  * Returns the PID of any server running on these data, including one that we did not start, or 0.

@@ -544,10 +544,16 @@ static bool handle_stall(struct supervisor *sup)
 		supervisor_raise(sup, PG_ON_STALL_ENDED, "");
 	if (sup->found_stall)
 		supervisor_raise(sup, PG_ON_STALL, pg_stall_describe(sup->found_stall));
-	if (!pg_state_is_killed(sup->state))
-		return pg_state_is_primary(sup->state) && is_replaceable(sup, false) &&
-		       sup->server.signal && sup->stall.waited_us >= USEC_PER_SEC;
-	poll_request(sup);
+	if (pg_state_is_killed(sup->state)) {
+		poll_request(sup);
+		return true;
+	}
+	if (!pg_state_is_primary(sup->state) || !is_replaceable(sup, false) ||
+	    !sup->server.signal || sup->stall.waited_us < USEC_PER_SEC)
+		return false;
+	/* A stopping server accepts no connections, which looks like a stall (U45c). */
+	pg_server_escalate(&sup->server);
+	limit_exit_time(sup);
 	return true;
 }
 
