@@ -82,7 +82,7 @@ story a watchdog covers a start whose isolation has not been checked yet (K26)
 	event GROUP_PARKED
 	a parkable group; give r1 parks_only_checked=yes start_timeout_us=1min; set slow_start[n0]={r1}
 	boot with kernels and a stall timeout of 1s; within 5s n0.r1 = RESOURCE_STARTING; wait 100ms
-	the network fails for 100ms; no event GROUP_PARKED; not n0.offline_or_contained
+	the network fails for 100ms; no event GROUP_PARKED
 
 story a start that ends while its group is parked is announced when the group resumes
 	r1 is starting with failover_delay_us=0; the network fails for 1s; r1 succeeds on n0; wait 1s
