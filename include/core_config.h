@@ -183,7 +183,7 @@ struct core_resource_config {
 	 * (E13).
 	 */
 	bool reset_if_blocking;
-	/* A watchdog protects the service, and has to until its isolation has been checked (K26). */
+	/* The service needs its watchdog until its isolation has been checked (K26). */
 	bool parks_only_checked;
 	bool reserved; /* The resource is a shared disk with a SCSI reservation (L43). */
 	/* Only a start by Holdfast isolates the resource, so it is never adopted (G22, K18). */
