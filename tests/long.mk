@@ -114,7 +114,7 @@ bench/service: $(PROGRAMS) $(B)/test/fence_pdu ## failover of nginx with isolati
 	$(needs) check bench-service
 	$(Q)BUILD=$(B) tests/bench/service
 	$(Q)BUILD=$(B) tests/bench/publish service
-bench/disturbances: $(PROGRAMS) $(B)/test/fence_pdu ## outages from network failures, pauses, upgrades and hangs in each kind of cluster, compared with the previous release, Pacemaker and a single server (root) [CLUSTERS=NAME] [REPS=5] [ONLY=NAME] [FAULTS=...] [SERVICES=...]
+bench/disturbances: $(PROGRAMS) $(B)/test/fence_pdu $(if $(filter volume,$(or $(CLUSTERS),volume)),deb) ## outages from network failures, pauses, upgrades and hangs in each kind of cluster, compared with the previous release, Pacemaker and a single server (root) [CLUSTERS=NAME] [REPS=5] [ONLY=NAME] [FAULTS=...] [SERVICES=...]
 	$(needs) check stock
 	$(Q)BUILD=$(B) tests/bench/disturbances
 bench/overload: $(PROGRAMS) ## behaviour under overload, with and without the BPF datapath [REPS=1]

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Usage: tcp_client.py ADDRESS PORT REQUEST_IN_HEX ANSWER_IN_HEX
+"""Usage: tcp_client.py ADDRESS PORT REQUEST_IN_HEX ANSWER_IN_HEX PERIOD_S TIMEOUT_S
 
-Sends the request on a new connection every 50 ms, and logs each answer for `Watch` in
+Sends the request on a new connection in every period, and logs each answer for `Watch` in
 tests/e2e/lib.py. A reply counts only if it contains ANSWER, which may be empty.
 """
 import asyncio
@@ -9,8 +9,7 @@ import contextlib
 import sys
 import time
 
-PERIOD_S = 0.05
-REQUEST_TIMEOUT_S = 0.5
+PERIOD_S, REQUEST_TIMEOUT_S = map(float, sys.argv[5:])
 
 
 async def ask(address, port, request, answer):
@@ -30,7 +29,7 @@ async def ask(address, port, request, answer):
 async def main():
     async with asyncio.TaskGroup() as requests:
         while True:
-            requests.create_task(ask(*sys.argv[1:]))
+            requests.create_task(ask(*sys.argv[1:5]))
             await asyncio.sleep(PERIOD_S)
 
 

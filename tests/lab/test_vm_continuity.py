@@ -10,7 +10,8 @@ import time
 import pytest
 
 import test_vm_volume as volume
-from test_vm_volume import ADD_DATABASE, ALL, DATABASE, DISK, query, wait_in_sync
+from test_vm_volume import wait_in_sync
+from vm_mariadb import ADD_DATABASE, ALL, DATABASE, DISK, in_image, query
 from vm_service import guest, lab, wait
 
 pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
@@ -42,7 +43,7 @@ class Session(threading.Thread):
         super().__init__(daemon=True)
         options = '--no-defaults', '--skip-reconnect', '--unbuffered', '-ushop', '-pshop', '-NB'
         self.client = subprocess.Popen(
-            [*volume.in_image(), 'mariadb', *options, '-h', DATABASE, 'shop'],
+            [*in_image(), 'mariadb', *options, '-h', DATABASE, 'shop'],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             text=True,

@@ -9,7 +9,7 @@ import subprocess
 
 import pytest
 
-from vm_service import guest, lab, package, wait
+from vm_service import JOIN, guest, lab, package, wait
 from volume import SECRET, fence_devices
 
 pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
@@ -32,7 +32,6 @@ resource r0 {
   on vm2 { address 10.77.0.2:7788; }
 }
 '''
-JOIN = re.compile(r'holdfast join (\S+)\s+When prompted, enter this code: (\S+)')
 
 
 def install(i):

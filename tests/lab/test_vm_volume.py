@@ -11,24 +11,19 @@ import time
 
 import pytest
 
+from vm_mariadb import ADD_DATABASE, ALL, DATABASE, DISK, GUIDE, HOSTS, PACKAGES, query, run_client
 from vm_service import HERE, guest, install, lab, status, wait
 from volume import break_disk, hang_disk, resume_disk
 
 pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
 
-PACKAGES = 'mariadb-server samba smbclient rsync attr acl xfsprogs thin-provisioning-tools'
-ALL, HOSTS = (1, 2, 3), (1, 2)
-DATABASE, SHARE = '10.77.0.201', '10.77.0.202'
-DISK = '/dev/disk/by-id/virtio-data'
+SHARE = '10.77.0.202'
 CONFIG = '''cluster = { name = "check"; detection_time = "5s"; stall_timeout = "20s"; };
 nodes = ( { name = "vm1"; links = [ "10.77.0.1", "10.78.0.1" ]; },
           { name = "vm2"; links = [ "10.77.0.2", "10.78.0.2" ]; },
           { name = "vm3"; links = [ "10.77.0.3", "10.78.0.3" ]; witness = true; } );
 groups = ();
 '''
-GUIDE = pathlib.Path(HERE, '../../docs/volumes.md').read_text(encoding='utf-8')
-ADD_DATABASE = re.search('(holdfast service add mariadb .*) --empty-disk', GUIDE)[1] + ' --yes'
-ADD_DATABASE = ADD_DATABASE.replace('10.0.0.100', DATABASE)
 
 
 @pytest.fixture(scope='module', autouse=True)
@@ -57,24 +52,6 @@ def set_up(config=CONFIG):
         'GRANT ALL ON shop.* TO shop"',
     )
     wait('the cluster', lambda: len(((status(3) or {}).get('view') or {}).get('members', ())) == 3)
-
-
-def in_image():
-    """Runs a program of the image on the host, which keeps the load off the slow machines."""
-    return 'ip', 'netns', 'exec', lab.NS, 'chroot', f'{lab.CACHE}/root'
-
-
-def run_client(*command, text=None):
-    prefix = 'timeout', '8', *in_image()
-    done = subprocess.run(
-        [*prefix, *command], input=text, capture_output=True, text=True, check=False
-    )
-    return None if done.returncode else done.stdout
-
-
-def query(text, host=DATABASE):
-    options = '--no-defaults', '--connect-timeout=2', '-ushop', '-pshop', '-NB', 'shop'
-    return run_client('mariadb', *options, '-h', host, '-e', text)
 
 
 class Writer(threading.Thread):

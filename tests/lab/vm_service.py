@@ -11,6 +11,7 @@ import importlib.util
 import itertools
 import json
 import os
+import re
 import socket
 import struct
 import subprocess
@@ -22,6 +23,7 @@ HERE = os.path.dirname(os.path.realpath(__file__))
 BUILD = os.path.join(HERE, '../..', os.environ.get('BUILD', 'build'))
 NODES = tuple(range(1, 1 + int(os.environ.get('MACHINES', '2'))))  # the VMs that are cluster nodes
 WAIT_TIMEOUT = 400  # general timeout in seconds; a busy host can stall for minutes
+JOIN = re.compile(r'holdfast join (\S+)\s+When prompted, enter this code: (\S+)')
 
 
 def load_lab():
