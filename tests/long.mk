@@ -63,8 +63,8 @@ soak/isolation: $(PROGRAMS) $(B)/test/fence_pdu ## faults against isolated servi
 	$(Q)steps=$$(($(call size,FAULTS,200,40) + 1)); BUILD=$(B) tests/soak/admin --rig $(or $(RIG),parking) --kinds=service,exec,ocf \
 		--only disrupt --only lose-network --only pause-node \
 		--steps $$steps --length $$steps --shorten 0 $(SEED:%=--seed %) --logs $(B)/soak-isolation
-soak/volume: deb ## a database on a replicated volume, in virtual machines with random faults [FAULTS=50]
-	$(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-postgres MORE="postgresql-15 thin-provisioning-tools" MACHINES=$(or $(MACHINES),3) tests/lab/soak-volume $(or $(FAULTS),50)
+soak/volume: deb ## a database on a replicated volume, in virtual machines with random faults [CLUSTER=readme] [FAULTS=50] [SEED=N] [SKIP=N]
+	$(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-$(if $(filter readme,$(CLUSTER)),volume,postgres) MORE="postgresql-15 thin-provisioning-tools" MACHINES=$(or $(MACHINES),3) tests/lab/soak-volume $(or $(FAULTS),50)
 # $(call san_lab,PROGRAM): TREE=DIRECTORY tests the build in another source tree.
 san_lab = $(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-san REPS=$(REPS) tests/lab/$(1) $(TREE:%=--tree %)
 soak/san: build-shipped ## storage maintenance and faults on iSCSI with multipath and LVM, in virtual machines [ROUNDS=60] [SEED=N] [POLICY=queue] [ONLY=NAME] [TREE=DIR]
