@@ -18,6 +18,15 @@ story the same instance continues, and its suspended writes complete
 		the network returns; during 500ms not n0.v0.discards_writes
 		the same instance runs; not n0.v0.frozen; the record lists {n0,n1}
 
+story no connection attempt delays the suspended writes (U16)
+	started; all lose the network; wait 2s; restore all
+	during 500ms not n0.v0.frozen or directive[n0].may_connect = 0
+	n0 writes standalone; directive[n0].may_connect = {n1}
+
+story the owner connects after all if the record cannot be stored (U16)
+	started; all lose the network; wait 2s; set disk_fails[n1]=yes disk_fails[n2]=yes
+	restore all; wait 500ms; n0.v0.frozen; directive[n0].may_connect = {n1}
+
 story the instance continues if the replication link stays up
 	started; isolate all; wait 2s; not n0.v0.frozen
 	restore all; wait 500ms; the same instance runs; no event VOLUME_DEGRADED

@@ -170,6 +170,21 @@ static bool update_in_sync_report(struct core *c, unsigned int v, node_mask in_s
 /* ---- instructions for DRBD (U4, U8, U16) ---- */
 
 /*
+ * A new view normally resumes suspended writes within milliseconds (U4). DRBD would first need a
+ * second to end a connection attempt, so no attempt begins before this time (U16).
+ */
+static ha_time resumption_deadline(const struct core *c)
+{
+	return ha_time_add(c->membership.installed_at, c->cfg.timeout_us);
+}
+
+static bool awaits_resumption(const struct core *c, unsigned int v)
+{
+	return c->replicas.entries[v].report.frozen && !get_volume_config(c, v)->database &&
+	       !ha_time_reached(resumption_deadline(c), c->now);
+}
+
+/*
  * Whether this replica may connect to the replica on `node` (U8). Connecting is not always safe:
  * DRBD lets the replica that was promoted last overwrite the other, and a suspended replica resumes
  * by itself when its peer returns from a reboot.
@@ -193,7 +208,7 @@ static bool may_connect_to_replica(const struct core *c, unsigned int v, unsigne
 		return false;
 	/* A connection could complete the suspended writes of an owner that has been replaced. */
 	if (is_promoted_locally(c, v))
-		return record->last_owner == c->self;
+		return record->last_owner == c->self && !awaits_resumption(c, v);
 	return !node_mask_has(record->up_to_date, c->self) || c->replicas.entries[v].report.ahead ||
 	       (node_mask_has(record->up_to_date, node) && !replicas_volume_in_use(c, v));
 }
@@ -447,6 +462,8 @@ static bool update_local_replica(struct core *c, unsigned int v, bool durable)
 		log_missing_replicas(c, v);
 	log_suspended_writes(c, v);
 	send_replica_directive(c, v, durable, committed);
+	if (awaits_resumption(c, v))
+		c->groups.deadline = ha_time_min(c->groups.deadline, resumption_deadline(c));
 	if (get_volume_config(c, v)->database && get_volume_config(c, v)->resource != UINT16_MAX)
 		report_changed |= database_update_local(c, v);
 	if (get_volume_config(c, v)->resource != UINT16_MAX)
