@@ -13,8 +13,8 @@ import vm_mariadb
 from vm_mariadb import TABLES, WITNESS, dropping, ports_of
 from vm_service import HERE, Failure, guest, lab, package, wait
 
-sys.path.append(f'{HERE}/../soak')
-from continuity import find_restart, is_outage_tolerable
+sys.path.append(f'{HERE}/../e2e')
+from disturbances import describe_restarts, must_outlast_outage
 
 # These are ping-int plus ping-timeout, timeout, and timeout times ko-count in disk/volume/drbd.c.
 DRBD_TIMERS = {'drbd_ping': 2.5, 'drbd_timeout': 1.5, 'drbd_ko': 10.5}
@@ -95,7 +95,7 @@ FAULTS = {
         'only the traffic between the daemons is lost',
         lambda _, seconds: drop_ports(seconds, ('udp', 'tcp'), '7410-7411'),
         ('timeout', 'lease', 'failover', 'drbd_ko', 'park_timeout', 'park_timeout'),
-        lambda lasted, timers: is_outage_tolerable(lasted, timers['park_timeout']),
+        lambda lasted, timers: must_outlast_outage(lasted, timers['park_timeout']),
         ends_all_leases=True,
     ),
     'replication': Fault(
@@ -177,7 +177,7 @@ class Outcome:
 
 def judge(fault, seen, timers):
     """Returns the violated oracles, each with an explanation."""
-    restart = find_restart('MariaDB', seen.before, seen.after)
+    restart = describe_restarts({'MariaDB': seen.before}, {'MariaDB': seen.after})
     replaced = fault.fails_owner and seen.after.node != seen.before.node
     excess_max = EXCESS_MAX_AFTER_RESTART if restart else EXCESS_MAX
     owners = list(dict.fromkeys((seen.before.node, seen.after.node)))
