@@ -263,9 +263,7 @@ def test_restart_policies_are_refused(pair):
     s, override = Service(pair, 'compose'), '/opt/shop/docker-compose.override.yml'
     s.configure()
     pair.run('n2', 'systemctl stop shop')
-    for keys in 'restart: always', 'deploy: { restart_policy: { condition: any } }':
-        pair.write('n2', override, f'services:\n  worker:\n    {keys}\n')
-        refuses('its Compose file has the restart policy a')
+    pair.write('n2', override, 'services:\n  worker:\n    restart: always\n')
     pair.run('n2', f'cd /opt/shop; {COMPOSE} up --no-start')
     pair.write('n2', override, 'services:\n  worker:\n    restart: "no"\n')
     refuses('its container shop')
@@ -277,6 +275,20 @@ def test_restart_policies_are_refused(pair):
     pair.write('n2', '/etc/systemd/system/shop.service', unit)
     pair.run('n2', 'systemctl disable shop; systemctl daemon-reload')
     refuses('its command has the restart policy always')
+
+
+def test_restart_policy_of_a_new_project_is_refused_after_its_start(pair):
+    """Holdfast does not run Compose to read the project (field case root-1)."""
+    s = Service(pair, 'compose')
+    s.configure()
+    for node in HOSTS:
+        pair.run(node, f'systemctl stop shop; cd /opt/shop; {COMPOSE} down')
+        policy = 'services:\n  worker:\n    restart: always\n'
+        pair.write(node, '/opt/shop/docker-compose.override.yml', policy)
+    output = pair.run('n1', f'{s.command} --local-data', status=1)
+    assert 'has the restart policy always' in ' '.join(output.split()), output
+    assert 'shop' not in pair.run('n1', 'holdfast resource list')
+    assert not any(pair.run(node, 'docker ps --quiet') for node in HOSTS)
 
 
 def test_silent_engine_fails_no_running_container(pair):

@@ -80,9 +80,14 @@ FAKE(json_t *, unit_list_start_words)(const char *)
 	return words;
 }
 
-FAKE(bool, application_run)(const json_t *, const char *user, uint64_t, bool, char **ret_output)
+FAKE(bool, application_run)
+(const json_t *command, const char *user, uint64_t, bool, char **ret_output)
 {
+	const char *words = format_json(command);
+
 	log_action("run as %s", user ?: "root");
+	if (strstr(words, "hostile"))
+		log_action("with the words %s", words);
 	*ret_output = strdup(node.output ?: "");
 	return node.output;
 }
@@ -287,15 +292,12 @@ static const char *find_restart_policy(const char *command, const char *output)
 TEST(restart_policy_is_found_wherever_it_is_set, setup, scratch_remove)
 {
 	static const char existing[] = "{\"name\": \"/app\", \"restart\": \"unless-stopped\"}";
+	static const char of_project[] = "{\"name\": \"/a\", \"restart\": \"always\", \"labels\": "
+					 "{\"com.docker.compose.project\": \"shop\"}}";
 
 	assert_has(find_restart_policy("docker run --restart=always image", ""), "always");
 	assert_has(find_restart_policy("docker start app", existing), "unless-stopped");
-	assert_has(find_restart_policy("docker compose up", "services:\n  a:\n    restart: always"),
-		   "always");
-	assert_has(find_restart_policy("docker compose up", "services:\n  a:\n    deploy:\n"
-							    "      restart_policy:\n"
-							    "        condition: any"),
-		   "any");
+	assert_has(find_restart_policy("docker compose -p shop up", of_project), "always");
 	assert_string_equal(find_restart_policy("docker run --restart no --name b image", existing),
 			    "");
 }
@@ -318,12 +320,29 @@ TEST(container_that_runs_on_a_standby_is_an_obstacle, setup, scratch_remove)
 	assert_has(run_step_for_text("summarize-standby", ""), "runs outside the unit");
 }
 
-/* The unit's account may control the client, its Compose file and its environment. */
+/* Each account has its own Podman containers. */
 TEST(engine_is_asked_as_the_user_of_the_unit, setup, scratch_remove)
 {
 	node.user = "app";
 	(void)find_restart_policy("/home/app/podman-compose up", "");
-	assert_string_equal(actions, "run as app\nrun as app\n");
+	assert_string_equal(actions, "run as app\n");
+}
+
+/* Field case root-1: the unit runs as root, but its command changes to another account. */
+TEST(no_word_of_a_command_line_is_executed, setup, scratch_remove)
+{
+	static const char *const commands[] = {
+		"runuser -u app -- /home/hostile/docker-compose up",
+		"setpriv --reuid app /home/hostile/docker compose up",
+		"su app -c docker compose --file /home/hostile/compose.yml start",
+		"sudo -u app /home/hostile/podman run image",
+	};
+
+	EACH (command, commands) {
+		clear_actions();
+		(void)find_restart_policy(*command, "");
+		assert_string_equal(actions, "run as root\n");
+	}
 }
 
 TEST(check_command_is_tried_as_the_user_that_the_profile_names, setup, scratch_remove)

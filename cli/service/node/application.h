@@ -130,7 +130,7 @@ bool container_is_engine_unit(const char *unit);
 json_t *container_list(const char *unit);
 /* Returns whether any container of container_list() has a process. */
 bool container_is_any_running(const char *unit);
-/* Returns a phrase that names a restart policy of the unit's containers, or NULL. */
+/* Returns a phrase that names a restart policy of the unit's command or containers, or NULL. */
 json_t *container_find_restart_policy(const char *unit);
 /* Returns whether the running unit can stay active after one of its containers has died. */
 bool container_needs_monitor(const char *unit);

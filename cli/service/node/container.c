@@ -86,15 +86,6 @@ static const char *get_working_directory(const char *unit)
 	return *directory == '/' ? directory : "/";
 }
 
-/* Runs a command as the unit's user. The caller frees *ret_output. */
-static bool run_as_unit(const char *unit, const json_t *command, uint64_t timeout_us,
-			char **ret_output)
-{
-	const char *user = unit_get_string(unit, SERVICE_INTERFACE, "User");
-
-	return application_run(command, *user ? user : NULL, timeout_us, false, ret_output);
-}
-
 /* ---- which containers belong to the unit ---- */
 
 /* Returns the directory of the unit's Compose project, which the caller frees, or NULL. */
@@ -158,16 +149,19 @@ static bool is_engine_stopped(const struct engine_call *call)
 	       !unit_is_running("docker.service");
 }
 
-/* Returns NULL if the engine has not answered. */
+/*
+ * Returns NULL if the engine has not answered. This runs the installed client, and never the one in
+ * the unit's command line, which may be meant to run as another account.
+ */
 static json_t *ask_engine(const char *unit, const struct engine_call *call, uint64_t timeout_us)
 {
 	json_auto_t *command =
 		json_pack("[s, s, s, s]", "/bin/sh", "-c", INSPECT_ALL, call->engine);
 	json_auto_t *containers = check_alloc(json_array());
 	_cleanup_free_ char *output = NULL;
-	const char *line;
+	const char *user = unit_get_string(unit, SERVICE_INTERFACE, "User"), *line;
 
-	if (!run_as_unit(unit, command, timeout_us, &output))
+	if (!application_run(command, *user ? user : NULL, timeout_us, false, &output))
 		return NULL;
 	for (char *rest = output; (line = strsep(&rest, "\n"));) {
 		json_auto_t *container = json_loads(line, 0, NULL);
@@ -211,68 +205,24 @@ static bool restarts(const char *policy)
 	       strcmp(policy, "never") != 0;
 }
 
-/* Returns the project in Compose's normal form, in which overrides and variables are resolved. */
-static char *read_project(const char *unit, const struct engine_call *call)
-{
-	json_auto_t *command =
-		json_pack("[s, s, s]", "/usr/bin/env", "--chdir", get_working_directory(unit));
-	json_auto_t *variables = unit_get_list(unit, SERVICE_INTERFACE, "Environment");
-	const char *word;
-	char *output;
-
-	(void)json_array_extend(command, variables);
-	for (size_t i = 0; *(word = get_word(call, i)); i++) {
-		if (strcmp(word, "up") == 0 || strcmp(word, "start") == 0) {
-			(void)json_array_append_new(command, json_string("config"));
-			(void)run_as_unit(unit, command, ENGINE_TIMEOUT_US, &output);
-			return output;
-		}
-		(void)json_array_append_new(command, json_string(word));
-	}
-	return NULL;
-}
-
-/* In the normal form, the keys of a service are indented by four spaces. */
-static json_t *find_policy_in_project(const char *unit, const struct engine_call *call)
-{
-	_cleanup_free_ char *project = read_project(unit, call);
-	bool in_services = false, in_policy = false;
-	char *line, value[32];
-
-	for (char *rest = project; (line = strsep(&rest, "\n"));) {
-		size_t indent = strspn(line, " ");
-		const char *key = in_policy ? "condition:" : "restart:";
-
-		if (*line && !indent)
-			in_services = strcmp(line, "services:") == 0;
-		if (in_services && indent == (in_policy ? 8 : 4) &&
-		    strncmp(line + indent, key, strlen(key)) == 0 &&
-		    sscanf(line + indent + strlen(key), "%*[ '\"]%31[a-z-]", value) == 1 &&
-		    restarts(value))
-			return json_sprintf("its Compose file has the restart policy %s", value);
-		if (indent <= 6)
-			in_policy = strcmp(line, "      restart_policy:") == 0;
-	}
-	return NULL;
-}
-
 json_t *container_find_restart_policy(const char *unit)
 {
 	_cleanup_(free_call) struct engine_call call = find_call(unit);
 	const char *option = call.engine ? get_option(&call, "--restart", NULL) : NULL;
-	json_t *found = call.compose ? find_policy_in_project(unit, &call) : NULL, *container;
-	json_auto_t *containers = found ? NULL : container_list(unit);
+	json_auto_t *containers = NULL;
+	json_t *container;
 	size_t i;
 
-	if (!found && restarts(option))
+	if (restarts(option))
 		return json_sprintf("its command has the restart policy %s", option);
+	containers = container_list(unit);
 	json_array_foreach (containers, i, container) {
 		if (restarts(field_get_string(container, "restart")))
 			return json_sprintf("its container %s has the restart policy %s",
 					    field_get_string(container, "name"),
 					    field_get_string(container, "restart"));
 	}
-	return found;
+	return NULL;
 }
 
 /* ---- the monitor ---- */
