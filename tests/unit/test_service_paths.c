@@ -237,6 +237,37 @@ TEST(copy_gets_the_owner_and_mode_of_its_original, setup, root_scratch_remove)
 	expect_status("etc/link", NOBODY, 1234, S_IFLNK | 0777);
 }
 
+/* A new file inherits the default ACL of its directory, and chmod would put that into effect. */
+TEST(copy_inherits_no_acl, setup, root_scratch_remove)
+{
+	/* user::rwx user:1:rwx group::--- mask::rwx other::--- */
+	static const uint32_t acl[] = {2,   0x70001, ~0U, 0x70002, 1,  4,
+				       ~0U, 0x70010, ~0U, 0x20,	   ~0U};
+	static const char *const types[] = {"file", "directory"};
+
+	assert_int_equal(
+		setxattr(in_scratch("etc"), "system.posix_acl_default", acl, sizeof acl, 0), 0);
+	EACH (type, types) {
+		assert_string_equal(sync_path("etc/new", make_entry(*type, 0750)), "");
+		assert_true(getxattr(in_scratch("etc/new"), "system.posix_acl_access", NULL, 0) <
+			    0);
+	}
+}
+
+TEST(nothing_is_copied_into_a_directory_that_cannot_be_restricted, setup, root_scratch_remove)
+{
+	json_auto_t *changes =
+		json_pack("[{s:s, s:o}, {s:s, s:o}]", "path", in_scratch("home/roots"), "wanted",
+			  make_entry("directory", 0700), "path", in_scratch("home/roots/key"),
+			  "wanted", make_entry("file", 0644));
+	json_auto_t *reply = NULL;
+
+	shell_in_scratch("mkdir -m 755 home/roots; touch home/roots/file");
+	reply = run_step_in_child(apply_changes, changes);
+	assert_has(field_get_string(reply, "failure"), strerror(EPERM));
+	shell_in_scratch("test ! -e home/roots/key");
+}
+
 TEST(replaced_and_removed_files_have_a_private_backup, setup, root_scratch_remove)
 {
 	shell_in_scratch("umask 077; echo one >etc/replaced; echo two >etc/removed");
@@ -547,6 +578,19 @@ TEST(account_cannot_add_files_of_root_to_the_configuration, setup, root_scratch_
 		if (!!json_object_get(manifest.files, in_scratch("private/key")) != row->listed)
 			fail_msg("after %s", row->change);
 	}
+}
+
+/* A directory such as /root may be all that protects a file. */
+TEST(manifest_has_every_directory_above_its_files, setup, root_scratch_remove)
+{
+	json_auto_t *profile = make_profile();
+	const struct standby s = {.unit = "app.service", .profile = profile, .mounts = mounts};
+	_cleanup_(manifest_free) struct manifest manifest = {0};
+
+	shell_in_scratch("mkdir etc/app; touch etc/app/a");
+	manifest_collect(&s, &manifest);
+	assert_non_null(json_object_get(manifest.files, in_scratch("etc")));
+	assert_non_null(json_object_get(manifest.files, "/srv"));
 }
 
 /* ---- local profiles, whose commands root runs ---- */

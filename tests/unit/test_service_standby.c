@@ -10,6 +10,8 @@
 #include "tests/unit/fake.h"
 #include "tests/unit/step_fixture.h"
 
+#include <grp.h>
+#include <pwd.h>
 #include <systemd/sd-daemon.h>
 
 #define UNIT "hf-test.service"
@@ -262,6 +264,62 @@ TEST(files_of_a_disk_that_only_the_owner_has_mounted_are_not_copied, setup, scra
 		describe_files(format_text("'%s': {'type': 'file', 'listing': {'mount': '%s'}}",
 					   in_scratch("mnt/table"), in_scratch("mnt")));
 	assert_has(compare_files(), "{'compared': true, 'findings': []");
+}
+
+/* The owner has the file "keys/a", and its directory with these attributes. */
+static void describe_key_directory(int mode, const char *user, const char *group)
+{
+	node.look_up = describe_files("");
+	node.description = describe_files(
+		format_text("'%s': {'type': 'directory', 'mode': %d, 'user': '%s', 'group': '%s', "
+			    "'content': '', 'listing': {'ancestor': true}}, %s",
+			    in_scratch("keys"), mode, user, group, owner_file("keys/a", "1")));
+}
+
+/* Field case root-3. */
+TEST(directory_that_admits_more_accounts_than_the_owners_is_a_difference, setup, scratch_remove)
+{
+	const char *user = format_text("%s", getpwuid(getuid())->pw_name);
+	const char *group = format_text("%s", getgrgid(getgid())->gr_name);
+	const struct {
+		int mode_here, mode_there;
+		const char *group_there;
+		bool differs;
+	} rows[] = {
+		{0755, 0700, group, true},   {0711, 0710, group, true},
+		{0750, 0750, "keys", true},  {0775, 0755, group, true},
+		{0750, 0700, group, true},   {0700, 0755, group, false},
+		{0750, 0750, group, false},  {0755, 0755, "keys", false},
+		{0700, 0750, "keys", false},
+	};
+
+	EACH (row, rows) {
+		shell_in_scratch("mkdir -p keys; chmod %o keys", row->mode_here);
+		describe_key_directory(row->mode_there, user, row->group_there);
+		if (!!strstr(compare_files(), "admits more accounts") != row->differs)
+			fail_msg("%o here, %o there", row->mode_here, row->mode_there);
+	}
+}
+
+TEST(file_is_copied_only_with_the_restrictions_of_its_directories, setup, scratch_remove)
+{
+	const char *input =
+		format_text("'only_files': true, 'paths': ['%s']", in_scratch("keys/a"));
+	json_auto_t *reply = NULL;
+	const char *ids[2];
+
+	shell_in_scratch("mkdir -m 755 keys");
+	describe_key_directory(0700, "root", "root");
+	reply = run_step("check-standby", input);
+	assert_int_equal(json_array_size(field_get_array(reply, "findings")), 2);
+	for (size_t i = 0; i < 2; i++)
+		ids[i] = field_get_string(json_array_get(field_get_array(reply, "findings"), i),
+					  "id");
+	assert_has(run_step_for_text("sync-standby", format_text("'ids': ['%s']", ids[1])),
+		   "admits more accounts");
+	assert_string_equal(actions, "");
+	(void)run_step_for_text("sync-standby", format_text("'ids': ['%s', '%s']", ids[0], ids[1]));
+	assert_string_equal(actions, "replace keys\nadd a\n");
 }
 
 /* The IDs would let any user confirm a guess of a secret in a file. */

@@ -45,7 +45,7 @@ enum origin {
 	SINGLE,	     /* a file or a link */
 	INCLUDED,    /* like TREE, but the configuration includes it or links to it */
 	CERTIFICATE, /* a file that the configuration names, if it has a key or a certificate */
-	ANCESTOR,    /* a directory that a copy may have to create */
+	ANCESTOR,    /* a directory that a copy may have to create or to restrict */
 };
 
 struct collection {
@@ -228,7 +228,7 @@ static void follow_entry(struct collection *c, const struct place *p, const json
 		enqueue(c, get_target(p, entry, path),
 			origin == CERTIFICATE ? CERTIFICATE : INCLUDED);
 	(void)snprintf(path, sizeof path, "%.*s", (int)(p->name - p->path - 1), p->path);
-	if (strrchr(path, '/') > path && !json_object_get(c->manifest->files, path))
+	if (*path && !json_object_get(c->manifest->files, path))
 		enqueue(c, path, ANCESTOR);
 }
 

@@ -2,8 +2,9 @@
 /*
  * The steps that check a standby (G16c). A finding is {"kind", "text", "id", "accepted"}, where
  * "kind" is "obstacle", "difference" or "note". The finding about a file also has "path" and
- * "action". "id" stands for the finding with the states of both nodes, in either order, so an
- * acceptance outlasts a move but not a further change.
+ * "action", and "exposes" if it is a directory that admits more accounts than the owner's. "id"
+ * stands for the finding with the states of both nodes, in either order, so an acceptance outlasts
+ * a move but not a further change.
  */
 #include "cli/service/node/standby.h"
 #include "include/config_mounts.h"
@@ -98,21 +99,46 @@ static json_t *read_local_entry(const struct standby *s, const char *path)
 	return place_open(s->mounts, path, &p) < 0 ? NULL : place_read_entry(&p, NULL, NULL);
 }
 
+static bool has_same_value(const json_t *ours, const json_t *theirs, const char *key)
+{
+	return json_equal(json_object_get(ours, key), json_object_get(theirs, key));
+}
+
+/* Returns whether an account has a permission on our directory that it lacks on the owner's. */
+static bool admits_more_accounts(const json_t *ours, const json_t *theirs)
+{
+	json_int_t our_mode = field_get_int(ours, "mode"),
+		   their_mode = field_get_int(theirs, "mode");
+	json_int_t allowed = their_mode & S_IRWXO;
+
+	if (!field_equals(ours, "type", "directory") || !field_equals(theirs, "type", "directory"))
+		return false;
+	if (!has_same_value(ours, theirs, "user") && !field_equals(ours, "user", "root"))
+		return true;
+	allowed |= allowed << 3; /* Our group may do what all accounts may do there. */
+	if (has_same_value(ours, theirs, "group"))
+		allowed |= their_mode & S_IRWXG;
+	return our_mode & (S_IRWXG | S_IRWXO) & ~allowed;
+}
+
 static void compare_file(struct report *r, const char *path, const json_t *listed)
 {
 	json_auto_t *ours = read_local_entry(r->s, path);
 	json_auto_t *theirs = json_is_null(listed) ? NULL : json_deep_copy(listed);
 	const json_t *listing = field_get_object(listed, "listing");
 	const char *problem = "differs";
+	bool exposes = admits_more_accounts(ours, theirs);
 	json_t *finding;
 
 	(void)json_object_del(theirs, "listing");
 	if ((!ours && !theirs) || json_equal(ours, theirs) ||
-	    (ours && field_get_bool(listing, "ancestor")))
+	    (ours && field_get_bool(listing, "ancestor") && !exposes))
 		return;
 	if (!ours || !theirs)
 		problem = ours ? "is not on the owner" : "is missing";
-	else if (json_equal(json_object_get(ours, "content"), json_object_get(theirs, "content")))
+	else if (exposes)
+		problem = "admits more accounts than on the owner";
+	else if (has_same_value(ours, theirs, "content"))
 		problem = "has another owner or mode";
 	finding = make_finding("difference", "%s %s", path, problem);
 	(void)json_object_update_new(finding,
@@ -122,6 +148,8 @@ static void compare_file(struct report *r, const char *path, const json_t *liste
 							 : "replace",
 					       "guessed", field_get_bool(listing, "guessed"),
 					       "wanted", theirs));
+	if (exposes)
+		(void)json_object_set_new(finding, "exposes", json_true());
 	add_finding(r, finding, path, ours, theirs);
 }
 
@@ -369,17 +397,23 @@ static json_t *summarize_standby(const struct standby *s, const json_t *)
 			 r.compared ? summarize_kind(&r, "difference") : NULL);
 }
 
-/* A missing directory above a selected path is selected too. */
+/*
+ * A directory above a selected path is selected too if it is missing, or if it is too open and
+ * cannot belong to other software.
+ */
 static bool is_selected(const json_t *finding, const json_t *input)
 {
 	const char *own = field_get_string(finding, "path");
+	bool is_needed =
+		field_equals(finding, "action", "add") ||
+		(field_get_bool(finding, "exposes") && !field_get_bool(finding, "guessed"));
 	const json_t *path;
 
 	field_each (path, input, "paths") {
 		const char *named = json_string_value(path) ?: "-";
 
 		if (strcmp(own, named) == 0 || config_path_is_inside(own, named) ||
-		    (field_equals(finding, "action", "add") && config_path_is_inside(named, own)))
+		    (is_needed && config_path_is_inside(named, own)))
 			return true;
 	}
 	return !json_array_size(field_get_array(input, "paths"));
@@ -404,6 +438,22 @@ static json_t *check_standby(const struct standby *s, const json_t *input)
 			 i < json_array_size(r.findings) ? (int)i : 0, "compared", r.compared);
 }
 
+/* Fails the step if one of the changes would write below `directory`, which stays too open. */
+static void refuse_copies_into(const char *directory, const json_t *changes)
+{
+	json_t *change;
+	size_t i;
+
+	json_array_foreach (changes, i, change) {
+		const char *path = field_get_string(change, "path");
+
+		if (json_object_get(change, "wanted") && config_path_is_inside(path, directory))
+			step_fail("%s was not copied, because %s admits more accounts than on the "
+				  "owner. Restrict that directory, or add its path to this command",
+				  path, directory);
+	}
+}
+
 /* Copies only what the preview has shown: a file that has changed since then has another ID. */
 static json_t *sync_standby(const struct standby *s, const json_t *input)
 {
@@ -424,6 +474,11 @@ static json_t *sync_standby(const struct standby *s, const json_t *input)
 	if (json_array_size(changes) != json_array_size(ids))
 		step_fail("%s. Repeat this command", r.compared ? "the files have changed meanwhile"
 								: "the owner has not answered");
+	json_array_foreach (r.findings, i, finding) {
+		if (field_get_bool(finding, "exposes") &&
+		    !string_array_contains(ids, field_get_string(finding, "id")))
+			refuse_copies_into(field_get_string(finding, "path"), changes);
+	}
 	backup = sync_apply(s, changes);
 	if (changes_units)
 		(void)sd_bus_call_method(unit_get_bus(), MANAGER_NAME, "/org/freedesktop/systemd1",

@@ -116,7 +116,7 @@ struct manifest {
 	 * The entries of the service's files by path. Each also has an object "listing":
 	 *
 	 *   referenced  the path is listed only because another file names it or is inside it
-	 *   ancestor    it is a directory above another entry, and only has to exist
+	 *   ancestor    it is a directory above another entry; it must exist, and be no more open
 	 *   guessed     it may belong to other software, and is copied only if it is named
 	 *   mount       its mount point, unless that is the root
 	 */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Copies configuration files from the owner, for `holdfast service sync`. */
 #include "cli/service/node/standby.h"
+#include "include/config_mounts.h"
 #include "lib/util/file.h"
 #include "lib/util/hex.h"
 
@@ -16,13 +17,14 @@
 
 #define CHUNK_BYTES ((size_t)22 * 1024)
 #define TEMPORARY   ".holdfast-sync~"
+#define ACCESS_ACL  "system.posix_acl_access"
 
 /* ---- on the owner ---- */
 
 /* With an ACL, the group's bits are a mask, and a copy would grant them to the group. */
 static bool has_acl(const char *path)
 {
-	return lgetxattr(path, "system.posix_acl_access", NULL, 0) > 0;
+	return lgetxattr(path, ACCESS_ACL, NULL, 0) > 0;
 }
 
 json_t *sync_read_file(const struct standby *s, const json_t *input)
@@ -69,7 +71,12 @@ static int set_attributes(int fd, const struct stat *st, const char *label)
 {
 	int r;
 
-	if (fd < 0 || fchown(fd, st->st_uid, st->st_gid) < 0 || fchmod(fd, st->st_mode) < 0)
+	if (fd < 0)
+		return -errno;
+	/* The original has no ACL, but the copy may have inherited one from its directory. */
+	if (fremovexattr(fd, ACCESS_ACL) < 0 && errno != ENODATA && errno != EOPNOTSUPP)
+		return -errno;
+	if (fchown(fd, st->st_uid, st->st_gid) < 0 || fchmod(fd, st->st_mode) < 0)
 		return -errno;
 	r = label_set(fd, label);
 	return r >= 0 && fsync(fd) < 0 ? -errno : r;
@@ -226,8 +233,11 @@ static int clear_place(const struct place *p, const json_t *wanted)
 											   : 0;
 }
 
-/* Stores the first error in `errmsg`. One obstacle must not leave the other files half changed. */
-static void change_path(const struct standby *s, const json_t *change, bool write,
+/*
+ * Returns false after an error, and stores the first one in `errmsg`. One obstacle must not leave
+ * the other files half changed.
+ */
+static bool change_path(const struct standby *s, const json_t *change, bool write,
 			char errmsg[static PATH_MAX])
 {
 	_cleanup_(place_close) struct place p = {.directory = -1};
@@ -239,7 +249,7 @@ static void change_path(const struct standby *s, const json_t *change, bool writ
 	if (r >= 0 && strcmp(p.path, path) != 0)
 		r = -ELOOP;
 	if (write ? !wanted : r < 0)
-		return;
+		return true;
 	if (r >= 0)
 		r = write ? write_entry(&p, wanted, json_object_get(change, "data"),
 					field_get_string(change, "label"))
@@ -248,6 +258,27 @@ static void change_path(const struct standby *s, const json_t *change, bool writ
 	if (r < 0 && !*errmsg)
 		(void)snprintf(errmsg, PATH_MAX, "cannot change %.1000s: %s", path,
 			       r == -ELOOP ? "its path has a symbolic link" : strerror(-r));
+	return r >= 0;
+}
+
+/* A directory that could not be changed may be too open for the files below it. */
+static void write_paths(const struct standby *s, const json_t *changes,
+			char errmsg[static PATH_MAX])
+{
+	json_auto_t *failed = check_alloc(json_array());
+	json_t *change, *above;
+	size_t i, k;
+
+	json_array_foreach (changes, i, change) {
+		bool is_blocked = false;
+
+		json_array_foreach (failed, k, above) {
+			is_blocked |= config_path_is_inside(field_get_string(change, "path"),
+							    json_string_value(above));
+		}
+		if (!is_blocked && !change_path(s, change, true, errmsg))
+			(void)json_array_append(failed, json_object_get(change, "path"));
+	}
 }
 
 static void create_backup_directory(const struct standby *s, char ret[static PATH_MAX])
@@ -279,10 +310,8 @@ json_t *sync_apply(const struct standby *s, const json_t *changes)
 		back_up(s, backup, field_get_string(change, "path"));
 	}
 	for (i = json_array_size(changes); i-- > 0;)
-		change_path(s, json_array_get(changes, i), false, errmsg);
-	json_array_foreach (changes, i, change) {
-		change_path(s, change, true, errmsg);
-	}
+		(void)change_path(s, json_array_get(changes, i), false, errmsg);
+	write_paths(s, changes, errmsg);
 	if (*errmsg)
 		step_fail("%s. Change it by hand. The backup of the other files is in %s", errmsg,
 			  backup);
