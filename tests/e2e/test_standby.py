@@ -235,6 +235,82 @@ def test_configuration_of_others_is_not_tested(c):
     assert c.findings('obstacle') and 'too many files' in c.findings('difference')[0]
 
 
+# Reports what it can reach. The configuration refers to it in words that Holdfast does not know.
+PLUGIN = """id -u; echo "groups $(id -G) environment ${TOKEN:-none}"
+for path in /etc/holdfast/key /etc/holdfast/holdfast.conf /proc/1/root/etc/holdfast/key; do
+    head -c 1 $path >/dev/null 2>&1 && echo reached $path
+done
+for path in /var/lib/holdfast /run/holdfast; do
+    [ -z "$(ls $path 2>/dev/null)" ] || echo reached $path
+done
+kill -0 $(cat /opt/site/pid) 2>/dev/null && echo reached a process
+holdfast status >/dev/null 2>&1 && echo reached the socket
+bash -c ': </dev/tcp/10.0.0.100/8080' 2>/dev/null && echo reached the network
+"""
+
+
+@pytest.mark.slow
+def test_code_that_the_configuration_loads_is_confined(c):
+    """Field case root-2."""
+    c.on_hosts('useradd --system shop; install -d -o shop /opt/site')
+    c.on_hosts('echo TOKEN=s3cret | install -m 600 /dev/stdin /etc/default/shop')
+    c.add_service('EnvironmentFile=/etc/default/shop\nSupplementaryGroups=disk')
+    c.write('n2', '/opt/site/plugin', PLUGIN)
+    c.run('n2', 'chown shop /opt/site/plugin; pgrep -xo holdfastd >/opt/site/pid')
+    assert c.run('n2', 'sh /opt/site/plugin').count('reached') == 8
+
+    def use_test(script):
+        c.run('n2', f"sed -i 's|\"-c\", .*|\"-c\", \"{script}\" ];|' {PROFILE}")
+
+    use_test('sh /opt/site/plugin; false')
+    output = c.run('n1', CHECK, status=1)
+    assert '\n  0\n' in output and 'environment s3cret' in output, output
+    assert 'reached' not in output, output
+
+    # The periodic test shows no output, so the report is read from its private /tmp.
+    use_test('sh /opt/site/plugin >/tmp/report; exec sleep 19.5')
+    pid = c.wait('the periodic test', lambda: c.run('n2', "pgrep -fx 'sleep 19.5' || true"), 90)
+    report = c.run('n2', f'cat /proc/{int(pid)}/root/tmp/report; kill {pid}')
+    assert report == '65534\ngroups 65534 environment none\n'
+
+
+@pytest.mark.slow
+def test_periodic_test_does_not_blame_what_only_root_can_read(c):
+    c.on_hosts('install -d -m 710 /etc/keys; touch /etc/keys/a.key')
+    c.add_service()
+    step = '{"unit": "app.service", "step": "summarize-standby", "context": {"clone": false}}'
+    for error, counts in {
+        'cannot open a.key: Permission denied': False,
+        "file '/etc/keys/a.key' does not exist or is empty": False,
+        'host not found in upstream': False,
+        "file '/etc/none.key' does not exist or is empty": True,
+    }.items():
+        c.write('n2', '/etc/shop/main', f'error: {error}\n')
+        summary = c.run('n2', f"echo '{step}' | /usr/libexec/holdfast/holdfast-tool unit")
+        assert bool(json.loads(summary)['obstacle']) == counts, error
+        assert bool(c.findings('obstacle')) == ('host' not in error), error
+
+
+@pytest.mark.slow
+def test_copy_is_no_more_accessible_than_its_original(c):
+    """Field case root-3."""
+    c.on_hosts('useradd --system shop')
+    c.add_service()
+    c.on_hosts('echo key /opt/keys/a.pem >>/etc/shop/main; mkdir -p /etc/ssl/shop /opt/keys')
+    c.run('n1', 'chmod 700 /etc/ssl/shop /opt/keys')
+    for path in '/etc/ssl/shop/live.pem', '/opt/keys/a.pem':
+        c.write('n1', path, CERTIFICATE)
+    assert '/etc/ssl/shop admits more accounts than on the owner' in c.findings()
+
+    c.run('n1', f'{SYNC} /etc/ssl/shop/live.pem --yes')
+    c.run('n2', f'cat /etc/ssl/shop/live.pem; ! {AS_SHOP} cat /etc/ssl/shop/live.pem')
+    refusal = c.run('n1', f'{SYNC} /opt/keys/a.pem --yes', status=1)
+    assert '/opt/keys admits more accounts' in ' '.join(refusal.split())
+    c.run('n2', 'test ! -e /opt/keys/a.pem')
+    c.run('n1', f'{SYNC} /opt/keys --yes; {CHECK}')
+    c.run('n2', f'cat /opt/keys/a.pem; ! {AS_SHOP} cat /opt/keys/a.pem')
+
+
 @pytest.mark.slow
 def test_sync_keeps_what_is_not_configuration(c):
     c.on_hosts('useradd --system shop; install -d -o shop /etc/shop/own; touch /etc/common.env')
@@ -258,7 +334,6 @@ def test_sync_keeps_what_is_not_configuration(c):
     assert c.run('n2', 'stat -c %U:%a /etc/shop/own/private') == 'root:700\n'
 
 
-@pytest.mark.slow
 @pytest.mark.slow
 def test_sync_copies_selinux_labels(c):
     """Without SELinux, a label is an ordinary extended attribute."""

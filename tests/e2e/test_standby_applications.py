@@ -31,17 +31,21 @@ class StockStandby(Standby, StockMachines):
     pass
 
 
+def run_step(c, unit, name):
+    """Runs a standby's step without an owner, so that one machine serves for all packages."""
+    context = {'state_directory': '/nonexistent'}
+    step = json.dumps({'unit': f'{unit}.service', 'step': name, 'context': context})
+    return json.loads(c.run('n1', f"echo '{step}' | /usr/libexec/holdfast/holdfast-tool unit"))
+
+
 def test_profiles_find_a_syntax_error(use_cluster):
-    """Runs the standby's step without an owner, so that one machine serves for all packages."""
     c = use_cluster(StockMachines(1, 'holdfast_*.deb')).up()
     c.run('n1', 'printf "#!/bin/sh\\nexit 101" | install /dev/stdin /usr/sbin/policy-rc.d')
     c.apt_install('--no-install-recommends ' + ' '.join(package for package, _, _ in TESTED))
     c.run('n1', 'systemctl daemon-reload; echo "frontend a\n bind :81" >>/etc/haproxy/haproxy.cfg')
 
-    def rehearse(unit):
-        context = {'state_directory': '/nonexistent'}
-        step = json.dumps({'unit': f'{unit}.service', 'step': 'check-standby', 'context': context})
-        return json.loads(c.run('n1', f"echo '{step}' | /usr/libexec/holdfast/holdfast-tool unit"))
+    def rehearse(unit, name='check-standby'):
+        return run_step(c, unit, name)
 
     c.run('n1', 'touch /root/began')
     sound = {unit: rehearse(unit)['findings'] for _, unit, _ in TESTED}
@@ -51,7 +55,9 @@ def test_profiles_find_a_syntax_error(use_cluster):
         line = 'wrong=1' if unit == 'mariadb' else '[wrong {'
         c.run('n1', f'echo "{line}" >>/etc/{file}')
     broken = {unit: [f['kind'] for f in rehearse(unit)['findings']] for _, unit, _ in TESTED}
-    print(sound, broken, written, sep='\n')
+    missed = [unit for _, unit, _ in TESTED if not rehearse(unit, 'summarize-standby')['obstacle']]
+    print(sound, broken, missed, written, sep='\n')
+    assert not missed, 'the periodic test, which does not run as root, has missed these errors'
     assert not any(sound.values())
     assert all(kinds == ['obstacle'] for kinds in broken.values())
     assert all(path.startswith('/run/systemd') for path in written.split())
@@ -75,3 +81,22 @@ def test_apache(use_cluster):
     certificate = c.run('n1', 'cat /etc/ssl/certs/ssl-cert-snakeoil.pem')
     assert certificate in c.wait_for('n3', 'openssl s_client 10.0.0.100:443 </dev/null')
     c.wait_healthy()
+
+
+def test_sound_configurations_need_neither_root_nor_the_network(use_cluster):
+    """The test runs without a network, and periodically as nobody (field case root-2)."""
+    c = use_cluster(StockMachines(1, 'holdfast_*.deb')).up()
+    c.run('n1', 'printf "#!/bin/sh\\nexit 101" | install /dev/stdin /usr/sbin/policy-rc.d')
+    c.apt_install('--no-install-recommends apache2 haproxy nginx squid ssl-cert')
+    c.run('n1', 'cat /etc/ssl/*/ssl-cert-snakeoil.* | install -m 600 /dev/stdin /etc/haproxy/a.pem')
+    c.run('n1', 'systemctl daemon-reload; a2enmod ssl; a2ensite default-ssl')
+    for unit, file, text in (
+        ('apache2', 'apache2/conf-enabled/a.conf', ''),
+        ('haproxy', 'haproxy/haproxy.cfg', 'listen a\n bind :444 ssl crt /etc/haproxy/a.pem'),
+        ('haproxy', 'haproxy/haproxy.cfg', ' server b backend.example:80'),
+        ('nginx', 'nginx/conf.d/a.conf', 'server { listen 4 ssl; include snippets/snake*; }'),
+        ('nginx', 'nginx/conf.d/a.conf', 'upstream b { server backend.example; }'),
+        ('squid', 'squid/conf.d/a.conf', 'acl b src backend.example'),
+    ):
+        c.run('n1', f"echo '{text}' >>/etc/{file}")
+        assert not run_step(c, unit, 'check-standby')['findings'], text

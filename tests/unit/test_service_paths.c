@@ -519,7 +519,7 @@ static bool is_configuration_tested(void)
 	transient_units = 0;
 	manifest_collect(&s, &manifest);
 	json_decref(rehearse_start(&s, &manifest));
-	return transient_units == 2; /* The first unit only tries the unit's settings. */
+	return transient_units >= 2; /* The first unit only tries the unit's settings. */
 }
 
 TEST(configuration_is_tested_only_as_an_account_that_trusts_it, setup, root_scratch_remove)

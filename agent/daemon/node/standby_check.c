@@ -75,11 +75,12 @@ static json_t *describe_resource(const struct daemon_context *ctx, uint16_t inde
 			(void)json_array_append_new(addresses, json_string(text));
 	}
 	return json_pack(
-		"{s:s?, s:s, s:s, s:s, s:O, s:O, s:O, s:b, s:b}", "owner",
+		"{s:s?, s:s, s:s, s:s, s:s?, s:O, s:O, s:O, s:b, s:b}", "owner",
 		owner == NODE_NONE || owner == ctx->self ? NULL : config->nodes[owner].name,
 		"socket", config->socket_path, "run_directory", config->run_directory,
-		"state_directory", config->state_directory, "mount_points", points, "addresses",
-		addresses, "units", units, "clone", r->everywhere, "provided",
+		"state_directory", config->state_directory, "key_file", config->key_file,
+		"mount_points", points, "addresses", addresses, "units", units, "clone",
+		r->everywhere, "provided",
 		prereq_may_be_provided(config, index) || config->groups[r->group].n_start_after);
 }
 

@@ -16,6 +16,7 @@
 #include <poll.h>
 #include <pwd.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define TIMEOUT_US	 (20 * USEC_PER_SEC)
 #define POLL_MS		 25
@@ -27,6 +28,7 @@
 
 enum treatment {
 	ACCOUNT,     /* copied unless it is empty, or systemd allocates the account */
+	GROUPS,	     /* copied together with the account */
 	PLAIN,	     /* copied as it is */
 	PATH,	     /* copied if the path is local */
 	PATHS,	     /* as: the local paths are copied */
@@ -45,7 +47,7 @@ static const struct setting {
 } settings[] = {
 	{"User", "s", ACCOUNT, FOR_BOTH},
 	{"Group", "s", ACCOUNT, FOR_BOTH},
-	{"SupplementaryGroups", "as", PLAIN, FOR_BOTH},
+	{"SupplementaryGroups", "as", GROUPS, FOR_BOTH},
 	{"Environment", "as", PLAIN, FOR_TEST},
 	{"EnvironmentFiles", "a(sb)", FILES, FOR_TEST},
 	{"AmbientCapabilities", "t", PLAIN, FOR_TRUE},
@@ -65,6 +67,12 @@ static const struct setting {
 	{"Asserts", "a(sbbsi)", CONDITIONS, FOR_TRUE},
 };
 
+enum test_account {
+	TEST_AS_SERVICE, /* the unit's account, which is not root */
+	TEST_AS_ROOT,
+	TEST_AS_NOBODY, /* in place of root */
+};
+
 struct rehearsal {
 	const struct standby *s;
 	bool provided;	 /* something that starts earlier may create missing paths (G16a) */
@@ -72,6 +80,8 @@ struct rehearsal {
 	json_t *created; /* the directories that systemd creates for the unit */
 	json_t *sources; /* the paths from which it builds the unit's view of the file system */
 	sd_bus_message *request;
+	enum test_account account; /* of the test */
+	bool lacks_environment;	   /* the test has not got all environment files */
 };
 
 struct outcome {
@@ -190,9 +200,40 @@ static bool is_local(const struct rehearsal *r, const char *path)
 	return !r->provided || access(real, F_OK) == 0;
 }
 
+/* Returns whether the mode of a resolved path, or of a directory above it, excludes other users. */
+static bool is_private(const char *path)
+{
+	_cleanup_free_ char *name = check_alloc(strdup(path));
+	mode_t needed = S_IROTH;
+	struct stat st;
+
+	for (char *slash; (slash = strrchr(name, '/')); *slash = '\0') {
+		if (lstat(name, &st) == 0 && !(st.st_mode & needed))
+			return true;
+		needed = S_IXOTH;
+	}
+	return false;
+}
+
 /* ---- the transient unit ---- */
 
-static void copy_elements(const struct rehearsal *r, enum treatment treatment, sd_bus_message *m)
+/* Any process of the user nobody could read root's secrets in the environment of the test. */
+static bool may_pass_environment_file(struct rehearsal *r, const char *path)
+{
+	char real[PATH_MAX];
+
+	if (!is_local(r, path))
+		return false;
+	if (r->account != TEST_AS_NOBODY)
+		return true;
+	if (!strpbrk(path, "*?[") && local_path_resolve(r->s->mounts, path, real) &&
+	    !is_private(real))
+		return true;
+	r->lacks_environment = true;
+	return false;
+}
+
+static void copy_elements(struct rehearsal *r, enum treatment treatment, sd_bus_message *m)
 {
 	const char *name, *path;
 	int flag, negate, state;
@@ -201,7 +242,7 @@ static void copy_elements(const struct rehearsal *r, enum treatment treatment, s
 		if (is_local(r, path))
 			(void)sd_bus_message_append(r->request, "s", path);
 	while (treatment == FILES && sd_bus_message_read(m, "(sb)", &path, &flag) > 0)
-		if (is_local(r, path))
+		if (may_pass_environment_file(r, path))
 			(void)sd_bus_message_append(r->request, "(sb)", path, flag);
 	while (treatment == CREDENTIALS && sd_bus_message_read(m, "(ss)", &name, &path) > 0)
 		if (is_local(r, path))
@@ -213,13 +254,15 @@ static void copy_elements(const struct rehearsal *r, enum treatment treatment, s
 			(void)sd_bus_message_append(r->request, "(sbbs)", name, 0, negate, path);
 }
 
-static void copy_setting(const struct rehearsal *r, const struct setting *setting)
+static void copy_setting(struct rehearsal *r, const struct setting *setting)
 {
 	const enum treatment treatment = setting->treatment;
 	const char *type = treatment == CONDITIONS ? "a(sbbs)" : setting->type, *text;
 	_cleanup_(sd_bus_message_unrefp) sd_bus_message *m = NULL;
 	sd_bus_message *request = r->request;
 
+	if (r->account == TEST_AS_NOBODY && (treatment == ACCOUNT || treatment == GROUPS))
+		return;
 	if ((r->own_files && (treatment == ACCOUNT || treatment == PATH || treatment == PATHS)) ||
 	    sd_bus_get_property(unit_get_bus(), MANAGER_NAME, unit_get_path(r->s->unit),
 				treatment == CONDITIONS ? UNIT_INTERFACE : SERVICE_INTERFACE,
@@ -236,7 +279,7 @@ static void copy_setting(const struct rehearsal *r, const struct setting *settin
 	(void)sd_bus_message_open_container(request, 'r', "sv");
 	(void)sd_bus_message_append(request, "s", setting->name);
 	(void)sd_bus_message_open_container(request, 'v', type);
-	if (treatment == PLAIN) {
+	if (treatment == PLAIN || treatment == GROUPS) {
 		(void)sd_bus_message_copy(request, m, false);
 	} else {
 		(void)sd_bus_message_enter_container(m, 'a', NULL);
@@ -259,33 +302,86 @@ static void require_sources(const struct rehearsal *r)
 						    path);
 }
 
-/* Mount points are hidden, because a disk that a failover mounts meanwhile would be writable. */
-static void add_sandbox(const struct rehearsal *r, int output)
+static void hide_path(sd_bus_message *m, const char *path)
 {
+	char optional[PATH_MAX + 1];
+
+	if (*path != '/')
+		return;
+	(void)snprintf(optional, sizeof optional, "-%s", path);
+	(void)sd_bus_message_append(m, "(sv)", "InaccessiblePaths", "as", 1, optional);
+}
+
+static void restrict_files(const struct rehearsal *r)
+{
+	static const char *const own_paths[] = {"key_file", "socket", "run_directory",
+						"state_directory"};
 	sd_bus_message *m = r->request;
-	char path[PATH_MAX + 1];
 
 	(void)sd_bus_message_append(m, "(sv)(sv)", "ProtectSystem", "s", "strict", "ProtectHome",
 				    "s", "read-only");
 	(void)sd_bus_message_append(m, "(sv)", "ReadOnlyPaths", "as", 2, "/run", "-/dev/shm");
 	(void)sd_bus_message_append(m, "(sv)", "TemporaryFileSystem", "a(ss)", 1, "/tmp",
 				    "mode=1777,size=16M");
+	(void)sd_bus_message_append(m, "(sv)(sv)(sv)", "PrivateDevices", "b", 1,
+				    "ProtectKernelTunables", "b", 1, "ProtectControlGroups", "b",
+				    1);
+	/* A disk that a failover mounts meanwhile would be writable. */
+	for (char *const *mount = r->s->mounts; *mount; mount++)
+		hide_path(m, *mount);
+	hide_path(m, "/etc/holdfast");
+	hide_path(m, "/var/lib/holdfast-rest");
+	for (size_t i = 0; i < sizeof own_paths / sizeof *own_paths; i++)
+		hide_path(m, field_get_string(r->s->context, own_paths[i]));
+	/* /proc/PID/root of another process has the files without these restrictions. */
+	if (r->account == TEST_AS_ROOT)
+		hide_path(m, "/proc");
+}
+
+static void restrict_system_calls(sd_bus_message *m)
+{
+	/* These calls reach other processes and their keys, or evade the filter. */
+	static const char *const denied[] = {
+		"@aio",
+		"@keyring",
+		"kill",
+		"tkill",
+		"tgkill",
+		"rt_sigqueueinfo",
+		"rt_tgsigqueueinfo",
+		"pidfd_send_signal",
+		"process_vm_readv",
+		"process_vm_writev",
+	};
+
+	(void)sd_bus_message_append(m, "(sv)", "SystemCallFilter", "(bas)", 1, 1,
+				    "@system-service");
+	for (size_t i = 0; i < sizeof denied / sizeof *denied; i++)
+		(void)sd_bus_message_append(m, "(sv)", "SystemCallFilter", "(bas)", 0, 1,
+					    denied[i]);
+	(void)sd_bus_message_append(m, "(sv)(sv)", "SystemCallErrorNumber", "i", EPERM,
+				    "SystemCallArchitectures", "as", 1, "native");
+	(void)sd_bus_message_append(m, "(sv)", "RestrictNamespaces", "t", (uint64_t)0);
+	(void)sd_bus_message_append(m, "(sv)", "RestrictAddressFamilies", "(bas)", 1, 3, "AF_INET",
+				    "AF_INET6", "AF_NETLINK");
+}
+
+/* A configuration can load code from any file, so the test counts as another account's program. */
+static void add_sandbox(const struct rehearsal *r, int output)
+{
+	sd_bus_message *m = r->request;
+
+	restrict_files(r);
+	restrict_system_calls(m);
+	(void)sd_bus_message_append(m, "(sv)(sv)", "PrivateNetwork", "b", 1, "PrivateIPC", "b", 1);
 	(void)sd_bus_message_append(m, "(sv)(sv)", "NoNewPrivileges", "b", 1, "LimitFSIZE", "t",
 				    OUTPUT_MAX);
-	/* The search for included files can miss one, so even root may do little but read. */
-	(void)sd_bus_message_append(m, "(sv)(sv)(sv)(sv)", "CapabilityBoundingSet", "t",
+	(void)sd_bus_message_append(m, "(sv)", "CapabilityBoundingSet", "t",
 				    CAPABILITY(CAP_DAC_READ_SEARCH) | CAPABILITY(CAP_SETUID) |
 					    CAPABILITY(CAP_SETGID) |
-					    CAPABILITY(CAP_NET_BIND_SERVICE),
-				    "PrivateDevices", "b", 1, "ProtectKernelTunables", "b", 1,
-				    "ProtectControlGroups", "b", 1);
-	(void)sd_bus_message_append(m, "(sv)", "RestrictAddressFamilies", "(bas)", 0, 1, "AF_UNIX");
+					    CAPABILITY(CAP_NET_BIND_SERVICE));
 	(void)sd_bus_message_append(m, "(sv)(sv)", "StandardOutputFileDescriptor", "h", output,
 				    "StandardErrorFileDescriptor", "h", output);
-	for (char *const *mount = r->s->mounts; *mount; mount++) {
-		(void)snprintf(path, sizeof path, "-%s", *mount);
-		(void)sd_bus_message_append(m, "(sv)", "InaccessiblePaths", "as", 1, path);
-	}
 }
 
 static void add_command(sd_bus_message *m, const json_t *command)
@@ -325,10 +421,10 @@ static struct outcome run_transient(struct rehearsal *r, const json_t *command, 
 	_cleanup_(sd_bus_message_unrefp) sd_bus_message *m = NULL;
 	struct outcome outcome = {.result = ""};
 	uint64_t started_us = 0;
+	static unsigned int n_units;
 	char name[64];
 
-	(void)snprintf(name, sizeof name, "holdfast-rehearsal-%d-%d.service", getpid(),
-		       output >= 0);
+	(void)snprintf(name, sizeof name, "holdfast-rehearsal-%d-%u.service", getpid(), n_units++);
 	if (sd_bus_message_new_method_call(unit_get_bus(), &m, MANAGER_NAME,
 					   "/org/freedesktop/systemd1", MANAGER_NAME ".Manager",
 					   "StartTransientUnit") < 0)
@@ -345,7 +441,7 @@ static struct outcome run_transient(struct rehearsal *r, const json_t *command, 
 	for (size_t i = 0; i < sizeof settings / sizeof *settings; i++)
 		if (settings[i].runs & (output < 0 ? FOR_TRUE : FOR_TEST))
 			copy_setting(r, &settings[i]);
-	if (unit_get_bool(r->s->unit, "DynamicUser"))
+	if (r->account == TEST_AS_NOBODY || unit_get_bool(r->s->unit, "DynamicUser"))
 		(void)sd_bus_message_append(m, "(sv)", "User", "s", "nobody");
 	if (output >= 0)
 		add_sandbox(r, output);
@@ -418,6 +514,19 @@ static bool has_address(const char *text, const char *address)
 	return false;
 }
 
+static bool blames_sandbox(const struct rehearsal *r, const char *output)
+{
+	if (strstr(output, strerror(EROFS)) || strstr(output, strerror(EADDRNOTAVAIL)) ||
+	    strstr(output, strerror(ENETUNREACH)))
+		return true;
+	/* Each server has its own words for a host name that it cannot resolve. */
+	if (strcasestr(output, "resol") || strcasestr(output, "host not found"))
+		return true;
+	return r->account == TEST_AS_NOBODY &&
+	       (r->lacks_environment || strstr(output, strerror(EACCES)) ||
+		strstr(output, strerror(EPERM)));
+}
+
 /* Returns whether the output blames the sandbox, or an address or a disk of the group. */
 static bool is_excused(const struct rehearsal *r, const char *output)
 {
@@ -425,33 +534,32 @@ static bool is_excused(const struct rehearsal *r, const char *output)
 	char *rest = copy, *word, real[PATH_MAX];
 	const json_t *address;
 
-	if (strstr(output, strerror(EROFS)) || strstr(output, strerror(EADDRNOTAVAIL)) ||
-	    (r->provided && strstr(output, strerror(ENOENT))))
+	if (blames_sandbox(r, output) || (r->provided && strstr(output, strerror(ENOENT))))
 		return true;
 	field_each (address, r->s->context, "addresses")
 		if (has_address(output, json_string_value(address)))
 			return true;
-	while ((word = strsep(&rest, " \t\n\"'`=<>,;:()[]")))
-		if (*word == '/' && !local_path_resolve(r->s->mounts, word, real))
+	while ((word = strsep(&rest, " \t\n\"'`=<>,;:()[]"))) {
+		if (*word != '/')
+			continue;
+		if (!local_path_resolve(r->s->mounts, word, real))
 			return true;
+		if (r->account == TEST_AS_NOBODY && is_private(real))
+			return true;
+	}
 	return false;
 }
 
-static json_t *rehearse_test(struct rehearsal *r, const json_t *command, uid_t writer)
+static json_t *run_test(struct rehearsal *r, const json_t *command, enum test_account account)
 {
-	const struct passwd *user =
-		getpwnam(unit_get_string(r->s->unit, SERVICE_INTERFACE, "User"));
 	_cleanup_close_ int output = file_create_memfd("test", "", 0);
 	_cleanup_free_ char *text = NULL;
 	struct outcome o;
 	size_t n;
 
-	if (writer != ROOT_ONLY &&
-	    (!user || writer != user->pw_uid || unit_get_bool(r->s->unit, "DynamicUser")))
-		return make_note(r->s, "its configuration is not tested, because another account "
-				       "can change it");
-	if (output < 0 || r->own_files)
+	if (output < 0)
 		return NULL;
+	r->account = account;
 	o = run_transient(r, command, output);
 	if (strcmp(o.result, "timeout") == 0)
 		return make_finding(r->s, "the test of its configuration hangs", "");
@@ -462,6 +570,27 @@ static json_t *rehearse_test(struct rehearsal *r, const json_t *command, uid_t w
 		return NULL;
 	return make_finding(r->s, "its configuration fails the test",
 			    text + (n > DETAIL_MAX ? n - DETAIL_MAX : 0));
+}
+
+static json_t *rehearse_test(struct rehearsal *r, const json_t *command, uid_t writer)
+{
+	const char *name = unit_get_string(r->s->unit, SERVICE_INTERFACE, "User");
+	const struct passwd *user = getpwnam(name);
+	bool is_dynamic = unit_get_bool(r->s->unit, "DynamicUser");
+	bool is_root = user ? user->pw_uid == 0 : !*name || strcmp(name, "0") == 0;
+	json_t *finding = NULL;
+
+	if (writer != ROOT_ONLY && (!user || writer != user->pw_uid || is_dynamic))
+		return make_note(r->s, "its configuration is not tested, because another account "
+				       "can change it");
+	if (r->own_files)
+		return NULL;
+	if (!is_root || is_dynamic)
+		return run_test(r, command, TEST_AS_SERVICE);
+	if (r->s->requested)
+		finding = run_test(r, command, TEST_AS_ROOT);
+	/* The administrator must also see, and be able to accept, what the periodic test finds. */
+	return finding ?: run_test(r, command, TEST_AS_NOBODY);
 }
 
 json_t *rehearse_start(const struct standby *s, const struct manifest *manifest)

@@ -489,13 +489,14 @@ static json_t *sync_standby(const struct standby *s, const json_t *input)
 static const struct {
 	const char *name;
 	json_t *(*run)(const struct standby *s, const json_t *input);
+	bool requested;
 } steps[] = {
-	{"summarize-standby", summarize_standby},
-	{"check-standby", check_standby},
-	{"sync-standby", sync_standby},
-	{"accept-findings", accept_findings},
-	{"describe", owner_describe},
-	{"read-file", sync_read_file},
+	{"summarize-standby", summarize_standby, false},
+	{"check-standby", check_standby, true},
+	{"sync-standby", sync_standby, true},
+	{"accept-findings", accept_findings, true},
+	{"describe", owner_describe, false},
+	{"read-file", sync_read_file, false},
 };
 
 static size_t find_step(const char *name)
@@ -532,8 +533,9 @@ json_t *standby_run_step(const char *unit, const char *step, const json_t *param
 	/* Without a reference, systemd would load a stopped unit again for each query. */
 	(void)sd_bus_call_method(unit_get_bus(), MANAGER_NAME, unit_get_path(unit), UNIT_INTERFACE,
 				 "Ref", NULL, NULL, "");
-	reply = steps[find_step(step)].run(&(struct standby){unit, profile, context, mounts},
-					   field_get_object(parameters, "input"));
+	reply = steps[find_step(step)].run(
+		&(struct standby){unit, profile, context, mounts, steps[find_step(step)].requested},
+		field_get_object(parameters, "input"));
 	while (n)
 		free(mounts[--n]);
 	return reply;

@@ -25,7 +25,7 @@ struct standby {
 	 * What holdfastd knows about the unit's resource:
 	 *
 	 *   owner            the other node on which the group is online, or null
-	 *   socket, run_directory, state_directory  the daemon's paths
+	 *   socket, run_directory, state_directory, key_file  the daemon's paths
 	 *   mount_points     of all groups
 	 *   addresses        the floating IPs of the group
 	 *   units            all service units that the cluster manages
@@ -33,7 +33,8 @@ struct standby {
 	 *   provided         an earlier resource may create what the unit needs (G16a)
 	 */
 	const json_t *context;
-	char **mounts; /* the resolved mount points; ends with NULL */
+	char **mounts;	/* the resolved mount points; ends with NULL */
+	bool requested; /* by an administrator's command, and not by the daemon's timer */
 };
 
 /* ---- standby.c ---- */
@@ -137,7 +138,8 @@ json_t *manifest_find_references(char *text);
 
 /*
  * Returns {"text", "detail"} if the start of the unit would fail here, {"text", "note": true} if a
- * part of the rehearsal was left out, or NULL. Only administrators may see "detail".
+ * part of the rehearsal was left out, or NULL. Only administrators may see "detail". The test of
+ * the configuration runs as root only if the check is `requested`.
  */
 json_t *rehearse_start(const struct standby *s, const struct manifest *manifest);
 
