@@ -134,6 +134,37 @@ static bool may_choose_directory(const char *path)
 	       (is_inside(path, "/var") || is_inside(path, "/srv") || is_inside(path, "/opt"));
 }
 
+/*
+ * Operators can write the notes of a volume, so the directory in them counts only if a guard on one
+ * of the nodes names it too. An earlier run has written the guards before it completed the volume.
+ */
+static bool is_confirmed_by_guard(const struct service *s, const json_t *notes)
+{
+	const char *volume = field_get_string(notes, "volume");
+	const char *directory = field_get_string(notes, "directory");
+	const json_t *guard = NULL;
+
+	for (size_t i = 0; i < 2; i++) {
+		guard = service_run_step(
+			s, s->replica_nodes[i], s->unit, "find-guard",
+			json_pack("{s:s, s:s}", "volume", volume, "directory", directory));
+		if (!guard)
+			refuse(s,
+			       "cannot verify the notes of volume %s on %s. Both nodes must run "
+			       "and have this version of Holdfast",
+			       volume, s->replica_nodes[i]);
+		if (field_get_bool(guard, "found"))
+			return true;
+	}
+	if (field_get_bool(notes, "complete"))
+		refuse(s,
+		       "the notes of volume %s say that it has the data of %.200s, but neither "
+		       "node has the file %s for that directory. Restore the file if you have "
+		       "removed it. Otherwise clear the notes, or delete the volume",
+		       volume, directory, field_get_string(guard, "path"));
+	return false;
+}
+
 /* Adds the directories of an earlier run. Returns whether the service uses volumes already. */
 static bool add_earlier_directories(struct service *s)
 {
@@ -144,8 +175,9 @@ static bool add_earlier_directories(struct service *s)
 
 	service_find_copies(&earlier);
 	json_array_foreach (earlier.replicas, i, notes) {
-		in_use |= field_get_bool(notes, "in_use");
-		if (!field_get_bool(notes, "in_use"))
+		if (field_get_bool(notes, "in_use"))
+			in_use = true;
+		else if (is_confirmed_by_guard(s, notes))
 			add_directory(s, field_get_string(notes, "directory"));
 	}
 	return in_use;
@@ -219,7 +251,9 @@ static void adopt_volume(struct service *s, const json_t *volume, const json_t *
 		return; /* The service uses it already. */
 	if (!replica)
 		refuse(s,
-		       "volume %s was created for %s, so no directory above that can be replicated",
+		       "the notes of volume %s say that it was created for %.200s. If that is "
+		       "right, name that directory, and none above it, in --replicate=DIR,...; "
+		       "otherwise clear the notes, or delete the volume",
 		       name, field_get_string(notes, "directory"));
 	for (size_t i = 0; i < 2; i++)
 		if (!json_array_size(field_get_array(volume, "replicas")) ||

@@ -170,6 +170,7 @@ static bool is_allowed_in_dry_run(const char *method, const json_t *parameters)
 		{"UnitStep", "step", "check-standby"},
 		{"UnitStep", "step", "inspect-directory"},
 		{"UnitStep", "step", "inspect-empty-disk"},
+		{"UnitStep", "step", "find-guard"},
 		{"DatabaseStep", "step", "check-primary"},
 		{"DatabaseStep", "step", "check-standby"},
 		{"ScriptRun", "script", "keepalived-status"},

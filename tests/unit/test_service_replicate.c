@@ -31,15 +31,18 @@
 /* The command and each step run in child processes, so this is in shared memory. */
 static struct world {
 	/* The situation. */
-	bool is_protected;	   /* the service is in the cluster already */
-	const char *owner;	   /* where the cluster runs it */
-	const char *owner_later;   /* the same after the first pass */
-	const char *last_writes;   /* a shell command that the service runs while it stops */
-	const char *keeps_running; /* a node on which the stop has no effect */
-	const char *failing_step;  /* as in `log` */
-	int rsync_status[2];	   /* of each pass, if not 0 */
-	bool copy_is_terminated;   /* in its last pass */
+	bool is_protected;	    /* the service is in the cluster already */
+	const char *owner;	    /* where the cluster runs it */
+	const char *owner_later;    /* the same after the first pass */
+	const char *last_writes;    /* a shell command that the service runs while it stops */
+	const char *during_pass[2]; /* shell commands that run just before and after rsync */
+	int disturbed_pass;	    /* 1 or 2: the pass of `during_pass` */
+	const char *keeps_running;  /* a node on which the stop has no effect */
+	const char *failing_step;   /* as in `log` */
+	int rsync_status[2];	    /* of each pass, if not 0 */
+	bool copy_is_terminated;    /* in its last pass */
 	bool config_is_refused;
+	bool finds_no_data; /* --replicate names no directory, and the search finds none */
 
 	/* The state of the cluster. */
 	char notes[256]; /* of the volume; empty if it does not exist */
@@ -116,9 +119,18 @@ static unsigned long get_mount_flags(const char *path)
 	return statvfs(path, &st) == 0 ? st.f_flag : 0;
 }
 
+/* The copy has covered /tmp, and sees the node's directory only under its usual name. */
+static void disturb_pass(const char *command)
+{
+	if ((int)w->passes == w->disturbed_pass && command &&
+	    !succeeds("set -e; cd " DIRECTORY "; %s", command))
+		abort();
+}
+
 FAKE(int, proc_run_command)(const struct proc_program *program, struct proc_output *output)
 {
 	size_t n = 0;
+	int status;
 
 	if (strcmp(program->argv[0], "rsync") != 0)
 		return __real_proc_run_command(program, output);
@@ -129,7 +141,10 @@ FAKE(int, proc_run_command)(const struct proc_program *program, struct proc_outp
 	w->passes++;
 	if (!w->running && w->copy_is_terminated)
 		_exit(0); /* For systemd, SIGTERM is a successful end. */
-	return __real_proc_run_command(program, output) ?: w->rsync_status[!w->running];
+	disturb_pass(w->during_pass[0]);
+	status = __real_proc_run_command(program, output);
+	disturb_pass(w->during_pass[1]);
+	return status ?: w->rsync_status[!w->running];
 }
 
 /* ---- the nodes ---- */
@@ -181,6 +196,8 @@ static json_t *answer_unit_step(const char *node, const char *step, json_t *inpu
 				 strcmp(node, w->keeps_running
 						      ?: w->running ? "n1"
 								    : "") == 0);
+	if (strcmp(step, "find-data") == 0)
+		return json_pack("{s:[]}", "data");
 	if (strcmp(step, "stop") == 0)
 		stop_service();
 	else if (strcmp(step, "start") == 0)
@@ -345,7 +362,8 @@ static const char *replicate_from(const char *node, int wanted_code)
 	const char *text;
 	int code;
 
-	args.value[cli_find_option(args.options, "--replicate") - args.options] = DIRECTORY;
+	args.value[cli_find_option(args.options, "--replicate") - args.options] =
+		w->finds_no_data ? "" : DIRECTORY;
 	args.value[cli_find_option(args.options, "--from") - args.options] = node;
 	*w->log = '\0';
 	w->passes = 0;
@@ -470,6 +488,43 @@ TEST(another_writer_fails_the_last_pass, setup, teardown)
 	expect_undone("still writes");
 }
 
+/*
+ * Field case root-5. rsync reads the owner of a file before its content, so an account that
+ * exchanges two names in between would own the content of another account's file.
+ */
+TEST(any_change_fails_the_last_pass, setup, teardown)
+{
+	static const char *const changes[][2] = {
+		{"mv a/sub/file a/sub/away", "mv a/sub/away a/sub/file"},
+		{"mv a away", "mv away a"},
+		{"cd a; mv sub away; mkdir sub", "cd a; rmdir sub; mv away sub"},
+		{NULL, "touch -r table a/sub/file"},
+		{NULL, "chmod 600 a/sub/file"},
+	};
+
+	shell_in_scratch("mkdir -p n1/data/a/sub; touch n1/data/a/sub/file");
+	w->disturbed_pass = 2;
+	EACH (change, changes) {
+		memcpy(w->during_pass, *change, sizeof w->during_pass);
+		expect_undone("has changed");
+	}
+}
+
+/* The files keep their change times when their directories are renamed. */
+TEST(directories_that_were_exchanged_in_the_first_pass_are_copied_again, setup, teardown)
+{
+	static const char exchange[] = "mv own away; mv other own; mv away other";
+
+	shell_in_scratch("cd n1/data; mkdir -p own/sub other/sub; echo public >own/sub/file; "
+			 "echo secret >other/sub/file; touch -r other/sub/file own/sub/file");
+	/* The last pass would otherwise copy the files again because they are new. */
+	(void)sleep(4);
+	w->disturbed_pass = 1;
+	w->during_pass[0] = w->during_pass[1] = exchange;
+	(void)replicate(APPLIED);
+	expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
+}
+
 TEST(full_volume_fails_the_last_pass, setup, teardown)
 {
 	w->last_writes = "head -c 17M /dev/urandom >large";
@@ -554,6 +609,57 @@ TEST(originals_stay_until_the_volume_is_known_to_be_complete, setup, teardown)
 	shell_in_scratch("echo later >n1/data/table");
 	w->failing_step = NULL;
 	(void)replicate(APPLIED);
+	expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
+}
+
+/* ---- notes that an operator has written (field case root-4) ---- */
+
+static void forge_notes(const char *directory, bool complete)
+{
+	(void)snprintf(w->notes, sizeof w->notes,
+		       "{\"unit\":\"" UNIT "\",\"directory\":\"%s\",\"complete\":%s}", directory,
+		       complete ? "true" : "false");
+}
+
+static void expect_notes_to_be_refused(const char *message)
+{
+	assert_has(replicate(CLI_FAILED), message);
+	assert_true(exists("n1/data/table") && exists("n1/other/file") && exists("n2/other/file"));
+	assert_int_equal(w->passes, 0);
+	assert_true(w->running);
+}
+
+TEST(notes_alone_select_no_directory_and_skip_no_copy, setup, teardown)
+{
+	shell_in_scratch("mkdir n1/other n2/other; touch n1/other/file n2/other/file");
+	forge_notes("/run/srv/other", true);
+	expect_notes_to_be_refused("neither node has");
+	forge_notes("/run/srv/other", false);
+	expect_notes_to_be_refused("--replicate=");
+	forge_notes(DIRECTORY, true);
+	expect_notes_to_be_refused("neither node has");
+}
+
+TEST(notes_cannot_redirect_an_interrupted_command, setup, teardown)
+{
+	shell_in_scratch("mkdir n1/other n2/other; touch n1/other/file n2/other/file");
+	w->failing_step = "n1 set-aside";
+	expect_only_the_volume_to_count();
+	w->failing_step = NULL;
+	w->running = true;
+	forge_notes("/run/srv/other", true);
+	expect_notes_to_be_refused("neither node has");
+}
+
+TEST(repetition_finds_the_directory_of_a_complete_volume, setup, teardown)
+{
+	w->failing_step = "n2 set-aside";
+	expect_only_the_volume_to_count();
+	w->failing_step = NULL;
+	w->finds_no_data = true;
+	shell_in_scratch("rm n2/" GUARD);
+	(void)replicate(APPLIED);
+	assert_true(exists("n2/" GUARD));
 	expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
 }
 

@@ -33,7 +33,8 @@
 #define LOG_TAIL_SIZE	1024
 #define UNIT_NAME_SIZE	(NAME_SIZE + 32)
 /* The times of files have the granularity of a clock tick, or of the file system. */
-#define MTIME_SLACK_S 2
+#define MTIME_SLACK_S	  2
+#define CLOCK_TICK_MAX_US 20000
 /* Only the process that copies sees these mounts. */
 #define VIEW   "/tmp"
 #define SOURCE VIEW "/source"
@@ -195,29 +196,58 @@ static json_t *set_original_aside(const char *directory)
 
 /* ---- the guard, which lets the unit start only on the volume ---- */
 
-static json_t *add_guard(const char *unit, const char *volume, const char *directory)
+struct guard {
+	char directory[PATH_MAX]; /* of the unit's drop-in files */
+	char path[PATH_MAX + NAME_SIZE + 16];
+	char text[2 * PATH_MAX + 128];
+};
+
+static void make_guard(const char *unit, const char *volume, const char *directory,
+		       struct guard *ret)
 {
-	char path[PATH_MAX], text[2 * PATH_MAX + 128], *at;
-	int r;
+	char *at = ret->text;
 
 	if (strchr(unit, '/'))
 		step_fail("invalid unit");
-	(void)snprintf(path, sizeof path, "/etc/systemd/system/%.255s.d", unit);
-	(void)mkdir(path, 0755);
-	(void)snprintf(strchr(path, '\0'), NAME_SIZE + 16, "/holdfast-%s.conf", volume);
-	at = text + sprintf(text,
-			    "# Written by Holdfast. The data of this unit are on volume %s.\n"
-			    "[Unit]\nConditionPathIsMountPoint=",
-			    volume);
+	(void)snprintf(ret->directory, sizeof ret->directory, "/etc/systemd/system/%.255s.d", unit);
+	(void)snprintf(ret->path, sizeof ret->path, "%s/holdfast-%s.conf", ret->directory, volume);
+	at += sprintf(at,
+		      "# Written by Holdfast. The data of this unit are on volume %s.\n"
+		      "[Unit]\nConditionPathIsMountPoint=",
+		      volume);
 	for (const char *c = directory; *c && c < directory + PATH_MAX; *at++ = *c++)
 		if (*c == '%')
 			*at++ = '%';
 	*at++ = '\n';
-	r = file_write_atomic(path, text, (size_t)(at - text), NULL);
-	if (r < 0 || chmod(path, 0644) < 0)
-		step_fail("cannot write %s: %s", path, strerror(r < 0 ? -r : errno));
+	*at = '\0';
+}
+
+static json_t *add_guard(const char *unit, const char *volume, const char *directory)
+{
+	struct guard guard;
+	int r;
+
+	make_guard(unit, volume, directory, &guard);
+	(void)mkdir(guard.directory, 0755);
+	r = file_write_atomic(guard.path, guard.text, strlen(guard.text), NULL);
+	if (r < 0 || chmod(guard.path, 0644) < 0)
+		step_fail("cannot write %s: %s", guard.path, strerror(r < 0 ? -r : errno));
 	run_or_fail(json_pack("[s, s]", "/bin/systemctl", "daemon-reload"));
 	return json_object();
+}
+
+/* Only root can write a guard, so it proves that an administrator has chosen the directory. */
+static json_t *find_guard(const char *unit, const char *volume, const char *directory)
+{
+	_cleanup_free_ char *text = NULL;
+	struct guard guard;
+	size_t n;
+	bool found;
+
+	make_guard(unit, volume, directory, &guard);
+	found = file_load(guard.path, sizeof guard.text, &text, &n, NULL) >= 0 &&
+		strcmp(text, guard.text) == 0;
+	return json_pack("{s:b, s:s}", "found", found, "path", guard.path);
 }
 
 static void remove_guards(const char *volume)
@@ -342,19 +372,89 @@ static bool has_writer(const char *path)
 	return (fd < 0 || fcntl(fd, F_SETLEASE, F_RDLCK) < 0) && errno == EAGAIN;
 }
 
+static FTS *open_source(const char *directory)
+{
+	FTS *tree = fts_open((char *[]){(char[]){SOURCE}, NULL}, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+
+	if (!tree)
+		err(EXIT_FAILURE, "cannot read %s", directory);
+	return tree;
+}
+
+/* Returns the next entry, which has a status, or NULL at the end. Exits on an error. */
+static FTSENT *read_source(FTS *tree, const char *directory)
+{
+	FTSENT *e;
+
+	errno = 0;
+	e = fts_read(tree);
+	if (e)
+		errno = e->fts_errno;
+	if (errno)
+		err(EXIT_FAILURE, "cannot read all files in %s", directory);
+	return e;
+}
+
+/*
+ * Stores a digest of the names, inodes and change times in the source. No account can set a change
+ * time. A directory is examined after its contents, so a rename that hides a change from this walk
+ * shows in the directory above.
+ */
+static void digest_source(const char *directory, char ret[static FINGERPRINT_SIZE])
+{
+	FTS *tree = open_source(directory);
+	const FTSENT *e;
+
+	*ret = '\0';
+	while ((e = read_source(tree, directory))) {
+		char line[FINGERPRINT_SIZE + NAME_MAX + 80];
+		struct stat st = *e->fts_statp;
+
+		if (e->fts_info == FTS_DP && lstat(e->fts_path, &st) < 0)
+			err(EXIT_FAILURE, "cannot read all files in %s", directory);
+		(void)snprintf(line, sizeof line, "%s %ju %jd.%ld %s", ret, (uintmax_t)st.st_ino,
+			       (intmax_t)st.st_ctim.tv_sec, st.st_ctim.tv_nsec, e->fts_name);
+		fingerprint_data(line, strlen(line), ret);
+	}
+	(void)fts_close(tree);
+}
+
+/* Waits until any further change gets another change time than the changes so far. */
+static void await_next_change_time(void)
+{
+	struct stat st;
+
+	if (stat(SOURCE, &st) == 0 && st.st_ctim.tv_nsec != 0)
+		(void)usleep(CLOCK_TICK_MAX_US);
+	else
+		(void)sleep(MTIME_SLACK_S);
+}
+
+/*
+ * A rename changes the times of a directory and of its parent, but not those of its contents. The
+ * first pass may then have read another directory under this name.
+ */
+static bool may_have_been_renamed(const FTSENT *e, time_t since)
+{
+	for (; e->fts_level > FTS_ROOTLEVEL; e = e->fts_parent)
+		if (e->fts_statp->st_ctime >= since && e->fts_parent->fts_statp->st_ctime >= since)
+			return true;
+	return false;
+}
+
 /*
  * A file can change and keep its size and time, so rsync must copy each file again that has changed
  * since the first pass began. Another program that still writes would lose its later writes.
  */
 static void prepare_last_pass(const char *directory, time_t since)
 {
-	FTS *tree = fts_open((char *[]){(char[]){SOURCE}, NULL}, FTS_PHYSICAL | FTS_NOCHDIR, NULL);
+	FTS *tree = open_source(directory);
 	_cleanup_close_ int target = open(TARGET, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	const struct timespec never[2] = {{0}};
 	const FTSENT *e;
 
 	(void)signal(SIGIO, SIG_IGN); /* which announces the end of a lease */
-	while (tree && (errno = 0, e = fts_read(tree))) {
+	while ((e = read_source(tree, directory))) {
 		if (e->fts_info != FTS_F)
 			continue;
 		const char *name = e->fts_path + sizeof SOURCE;
@@ -364,13 +464,54 @@ static void prepare_last_pass(const char *directory, time_t since)
 			     "another program still writes to %s/%.200s. Stop it, or name its unit "
 			     "too",
 			     directory, name);
-		if (e->fts_statp->st_ctime >= since &&
-		    utimensat(target, name, never, AT_SYMLINK_NOFOLLOW) < 0 && errno != ENOENT &&
+		if (e->fts_statp->st_ctime < since && !may_have_been_renamed(e->fts_parent, since))
+			continue;
+		if (utimensat(target, name, never, AT_SYMLINK_NOFOLLOW) < 0 && errno != ENOENT &&
 		    errno != ENOTDIR && errno != ELOOP)
-			break;
+			err(EXIT_FAILURE, "cannot compare %s with its copy", directory);
 	}
-	if (!tree || errno || fts_close(tree) < 0)
-		err(EXIT_FAILURE, "cannot compare %s with its copy", directory);
+	(void)fts_close(tree);
+}
+
+static int run_rsync(void)
+{
+	return run_program((const char *[]){"rsync", "--archive", "--hard-links", "--acls",
+					    "--xattrs", "--sparse", "--numeric-ids", "--delete",
+					    "--modify-window=-1", "--no-inc-recursive",
+					    "--info=progress2", (SOURCE "/"), (TARGET), NULL});
+}
+
+static void run_first_pass(void)
+{
+	int status = run_rsync();
+
+	/* While the service runs, its files may vanish or change their type (23 and 24). */
+	if (status != 0 && status != 23 && status != 24)
+		errx(EXIT_FAILURE, "rsync has ended with status %d", status);
+}
+
+/*
+ * rsync reads the owner of a file long before its content. An account that exchanges two names in
+ * between would own the content of another account's file. The pass therefore counts only if
+ * nothing in the directory has changed meanwhile.
+ */
+static void run_last_pass(const char *directory, time_t since)
+{
+	char before[FINGERPRINT_SIZE], after[FINGERPRINT_SIZE];
+	int status;
+
+	digest_source(directory, before);
+	await_next_change_time();
+	prepare_last_pass(directory, since);
+	status = run_rsync();
+	digest_source(directory, after);
+	if (strcmp(before, after) != 0)
+		errx(EXIT_FAILURE,
+		     "another program has changed %s during the last pass. Stop it, or name its "
+		     "unit too",
+		     directory);
+	if (status != 0)
+		errx(EXIT_FAILURE, "rsync has ended with status %d", status);
 }
 
 /* On these mounts the kernel follows no link, whatever the service does during the copy. */
@@ -401,7 +542,6 @@ int migrate_copy_main(int argc, char **argv)
 	char device[sizeof VOLUME_DEVICES + NAME_SIZE];
 	_cleanup_close_ int target = -1;
 	uint64_t since;
-	int r;
 
 	if (argc != 3 || !directory || parse_u64(argv[2], 0, INT64_MAX, &since) < 0)
 		errx(EXIT_FAILURE, "this command is only for holdfast service add");
@@ -413,14 +553,9 @@ int migrate_copy_main(int argc, char **argv)
 		errx(EXIT_FAILURE, "cannot create a file system on %s", device);
 	mount_both_sides(directory, device);
 	if (since)
-		prepare_last_pass(directory, (time_t)since);
-	r = run_program((const char *[]){"rsync", "--archive", "--hard-links", "--acls", "--xattrs",
-					 "--sparse", "--numeric-ids", "--delete",
-					 "--modify-window=-1", "--no-inc-recursive",
-					 "--info=progress2", (SOURCE "/"), (TARGET), NULL});
-	/* While the service runs, its files may vanish or change their type (23 and 24). */
-	if (r != 0 && (since || (r != 23 && r != 24)))
-		errx(EXIT_FAILURE, "rsync has ended with status %d", r);
+		run_last_pass(directory, (time_t)since);
+	else
+		run_first_pass();
 	target = open(TARGET, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (target < 0 || syncfs(target) < 0 || close(TAKE_FD(target)) < 0 || umount(TARGET) < 0)
 		err(EXIT_FAILURE, "cannot write to %s", device);
@@ -445,6 +580,8 @@ json_t *migrate_run_step(const char *unit, const char *step, const json_t *input
 		return end_copy(volume);
 	if (strcmp(step, "describe-copy") == 0)
 		return describe_copy(volume);
+	if (strcmp(step, "find-guard") == 0)
+		return find_guard(unit, volume, directory);
 	if (strcmp(step, "set-aside") == 0)
 		return set_original_aside(directory);
 	check_directory(directory);
