@@ -240,6 +240,14 @@ static const struct cli_option service_check_options[] = {
 	{0},
 };
 
+static const struct cli_option service_sync_options[] = {
+	{"from", 0, "NODE", "copy from this node to all others (default: the owner)"},
+	{"replace-newer", 0, NULL, "also replace files that are newer than those of the source"},
+	{"dry-run", 0, NULL, "show the plan without changing anything"},
+	YES_OPTION,
+	{0},
+};
+
 static const struct cli_option postgres_options[] = {
 	{"address", 0, "IP", "floating IP for clients, such as 10.0.0.100/24 (default: ask)"},
 	{"standby", 0, "NODES", "nodes on which to run standby servers, such as n2,n3 (at most 4)"},
@@ -491,10 +499,11 @@ const struct cli_command cli_commands[] = {
 	 "Exit status: 0 no unaccepted findings, 1 otherwise.",
 	 service_check_options, cli_service_check, NULL},
 	{"service sync", "NAME [PATH...]", 1, CLI_ARGS_MAX - 1,
-	 "copy the configuration of a service from its owner to the standbys",
-	 "Lists the files that differ, and keeps a backup on each standby. PATH limits the copy to "
-	 "these files and directories. An accepted difference is copied only if PATH names it.",
-	 service_plan_options, cli_service_sync, NULL},
+	 "copy the configuration of a service from one node to the others",
+	 "Lists the files that differ, and keeps a backup on each node. PATH limits the copy to "
+	 "these files and directories. An accepted difference is copied only if PATH names it. "
+	 "Nothing is copied if that would replace a newer file.",
+	 service_sync_options, cli_service_sync, NULL},
 	{"group list", "[GROUP]", 0, 1, "list the groups", NULL, NULL, cli_list_objects, NULL},
 	{"group is-active", "GROUP", 1, 1, "check whether a group is online on this node",
 	 "Exit status: 0 it is online here, 1 it is not, 3 holdfastd is unreachable.",

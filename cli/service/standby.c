@@ -14,7 +14,8 @@
 struct survey {
 	struct service service;
 	const json_t *group;
-	json_t *units; /* the names of the service's units */
+	const char *source; /* the node with which the others are compared */
+	json_t *units;	    /* the names of the service's units */
 	/* The pages of "check-standby" for each unit on each standby, with "node" and "unit". */
 	json_t *reports;
 	unsigned int unchecked; /* how many of those are missing */
@@ -76,9 +77,16 @@ static void ask_standby(struct survey *v, const char *node, const char *unit, js
 		report = json_deep_copy(service_run_step(&v->service, node, unit, "check-standby",
 							 json_incref(input)));
 		offset = field_get_int(report, "next");
+		/* Version 0.10.0 ignores the source, and would copy from the owner. */
+		if (report && json_object_get(input, "source") &&
+		    !field_equals(report, "source", v->source))
+			cli_fail_exit(v->service.cli, CLI_FAILED, "NotSupported",
+				      "nothing was changed, because the version of Holdfast on %s "
+				      "can copy only from the owner",
+				      node);
 		if (!field_get_bool(report, "compared")) {
 			text_printf(v->service.cli->err, "%s: cannot compare %s with %s.\n", node,
-				    unit, field_get_string(v->group, "current"));
+				    unit, v->source);
 			v->unchecked++;
 		}
 		if (json_object_update_new(report, json_pack("{s:s, s:s, s:[]}", "node", node,
@@ -87,15 +95,27 @@ static void ask_standby(struct survey *v, const char *node, const char *unit, js
 	} while (offset);
 }
 
-static struct survey survey_standbys(struct cli *cli, const char *name, json_t *input)
+static bool is_source_the_owner(const struct survey *v)
+{
+	return field_equals(v->group, "current", v->source);
+}
+
+/* Compares each other node with `source`, or with the owner if that is NULL. */
+static struct survey survey_standbys(struct cli *cli, const char *name, const char *source,
+				     json_t *input)
 {
 	struct survey v = {.service.cli = cli, .units = json_array(), .reports = json_array()};
 	const json_t *node;
 
 	find_units(&v, name);
+	v.source = source ?: field_get_string(v.group, "current");
+	if (source && !string_array_contains(field_get_array(v.group, "nodes"), source))
+		cli_usage_error(cli, "--from: %s is not a node that can run %s", source, name);
+	if (!is_source_the_owner(&v))
+		(void)json_object_set_new(input, "source", json_string(source));
 	field_each (node, v.group, "nodes")
 		for (size_t i = 0; i < json_array_size(v.units); i++)
-			if (!field_equals(v.group, "current", json_string_value(node)))
+			if (strcmp(json_string_value(node), v.source) != 0)
 				ask_standby(&v, json_string_value(node),
 					    json_string_value(json_array_get(v.units, i)), input);
 	return v;
@@ -113,16 +133,31 @@ static json_t *finding_to_json(const json_t *report, const json_t *finding)
 	return result;
 }
 
+/* Ends the line of a finding on `node`. */
+static void print_newer_copy(const struct survey *v, const char *node, const json_t *finding,
+			     FILE *out)
+{
+	json_int_t there_us = field_get_int(finding, "changed_wall_us");
+	json_int_t source_us = field_get_int(finding, "source_changed_wall_us");
+
+	if (field_get_bool(finding, "newer"))
+		text_printf(out, " (newer on %s: %s)", node, text_timestamp(there_us));
+	else if (source_us > there_us)
+		text_printf(out, " (newer on %s: %s)", v->source, text_timestamp(source_us));
+	fputc('\n', out);
+}
+
 /* ---- service check ---- */
 
-static void print_finding(const json_t *finding, FILE *out)
+static void print_finding(const struct survey *v, const json_t *finding, FILE *out)
 {
 	_cleanup_free_ char *detail = strdup(field_get_string(finding, "detail"));
 	char *rest = detail;
 
-	text_printf(out, "%s: %s%s\n", field_get_string(finding, "node"),
+	text_printf(out, "%s: %s%s", field_get_string(finding, "node"),
 		    field_get_string(finding, "text"),
 		    field_get_bool(finding, "accepted") ? " (accepted)" : "");
+	print_newer_copy(v, field_get_string(finding, "node"), finding, out);
 	while (rest && *rest)
 		text_printf(out, "  %s\n", strsep(&rest, "\n"));
 }
@@ -140,25 +175,41 @@ static void accept_findings(struct survey *v, const json_t *report)
 			v->unchecked++;
 }
 
+/* `newer_node` is a standby that has a newer file than the owner, or NULL. */
+static void print_remedies(const struct survey *v, const char *name, const char *newer_node,
+			   FILE *out)
+{
+	if (newer_node)
+		text_printf(out, "To copy the files from %s: holdfast service sync %s --from %s\n",
+			    newer_node, name, newer_node);
+	text_printf(out, "To copy the files from %s: holdfast service sync %s%s\n", v->source, name,
+		    newer_node ? " --replace-newer" : "");
+	text_printf(out, "To keep things as they are: holdfast service check %s --accept\n", name);
+}
+
 enum cli_exit cli_service_check(struct cli *cli, const struct cli_args *args)
 {
-	struct survey v = survey_standbys(cli, args->arg[0], json_object());
+	struct survey v = survey_standbys(cli, args->arg[0], NULL, json_object());
 	json_t *all = json_array(), *report;
 	FILE *out = cli_progress_stream(cli);
 	const json_t *finding;
+	const char *newer_node = NULL;
 	size_t i, open = 0;
 
 	json_array_foreach (v.reports, i, report) {
 		field_each (finding, report, "findings") {
 			(void)json_array_append_new(all, finding_to_json(report, finding));
 			if (!cli->json || cli_has_option(args, "accept"))
-				print_finding(json_array_get(all, json_array_size(all) - 1), out);
+				print_finding(&v, json_array_get(all, json_array_size(all) - 1),
+					      out);
 			if (field_get_bool(finding, "accepted") ||
 			    field_equals(finding, "kind", "note"))
 				continue;
 			(void)json_array_append(json_object_get(report, "ids"),
 						json_object_get(finding, "id"));
 			open++;
+			if (field_get_bool(finding, "newer"))
+				newer_node = field_get_string(report, "node");
 		}
 	}
 	fflush(out);
@@ -174,10 +225,7 @@ enum cli_exit cli_service_check(struct cli *cli, const struct cli_args *args)
 						    field_get_string(v.group, "current"),
 						    "findings", all, "complete", !v.unchecked));
 	else if (open)
-		text_printf(out,
-			    "To copy the files from %s: holdfast service sync %s\n"
-			    "To keep things as they are: holdfast service check %s --accept\n",
-			    field_get_string(v.group, "current"), args->arg[0], args->arg[0]);
+		print_remedies(&v, args->arg[0], newer_node, out);
 	else if (!v.unchecked)
 		text_printf(out, "The standbys of %s have no unaccepted findings.\n", args->arg[0]);
 	return open || v.unchecked ? CLI_FAILED : CLI_OK;
@@ -232,9 +280,10 @@ static json_t *preview_changes(const struct survey *v, bool named, FILE *out)
 					    field_get_string(finding, "text"));
 				continue;
 			}
-			text_printf(out, "%s: %-7s %s\n", field_get_string(report, "node"),
+			text_printf(out, "%s: %-7s %s", field_get_string(report, "node"),
 				    field_get_string(finding, "action"),
 				    field_get_string(finding, "path"));
+			print_newer_copy(v, field_get_string(report, "node"), finding, out);
 			(void)json_array_append(ids, json_object_get(finding, "id"));
 			(void)json_array_append_new(changes, finding_to_json(report, finding));
 		}
@@ -242,8 +291,36 @@ static json_t *preview_changes(const struct survey *v, bool named, FILE *out)
 	return changes;
 }
 
+/* The files of a configuration belong together, so one newer file prevents the whole copy. */
+static void refuse_to_undo_edits(const struct survey *v, const char *name, const json_t *changes)
+{
+	json_t *change;
+	size_t i;
+
+	json_array_foreach (changes, i, change) {
+		const char *node = field_get_string(change, "node");
+		const char *path = field_get_string(change, "path");
+
+		if (field_get_bool(change, "newer"))
+			cli_fail_exit(
+				v->service.cli, CLI_FAILED, "NewerCopy",
+				"nothing was changed, because %s is newer on %s than on %s. To "
+				"keep it: holdfast service sync %s --from %s. To discard it, add "
+				"--replace-newer",
+				path, node, v->source, name, node);
+		if (!json_object_get(change, "newer") && !field_equals(change, "action", "add"))
+			cli_fail_exit(
+				v->service.cli, CLI_FAILED, "NewerCopy",
+				"nothing was changed, because %s may be newer on %s than on %s: "
+				"one of these nodes has not reported its time, as version 0.10.0 "
+				"does not. To copy it anyway, add --replace-newer",
+				path, node, v->source);
+	}
+}
+
 static json_t *copy_files(struct survey *v, FILE *out)
 {
+	const char *source = is_source_the_owner(v) ? NULL : v->source;
 	json_t *backups = json_array(), *report;
 	size_t i;
 
@@ -255,12 +332,16 @@ static json_t *copy_files(struct survey *v, FILE *out)
 		if (!json_array_size(ids))
 			continue;
 		result = service_run_step(&v->service, node, field_get_string(report, "unit"),
-					  "sync-standby", json_pack("{s:O}", "ids", ids));
+					  "sync-standby",
+					  json_pack("{s:O, s:s*}", "ids", ids, "source", source));
 		v->unchecked += !result;
 		if (!result)
 			continue;
 		text_printf(out, "%s was updated. Its previous files are in %s.\n", node,
 			    field_get_string(result, "backup"));
+		if (field_equals(v->group, "current", node))
+			text_printf(out, "To use the new files, reload %s on %s, or restart it.\n",
+				    field_get_string(report, "unit"), node);
 		(void)json_array_append_new(backups,
 					    json_pack("{s:s, s:s}", "node", node, "directory",
 						      field_get_string(result, "backup")));
@@ -271,8 +352,9 @@ static json_t *copy_files(struct survey *v, FILE *out)
 enum cli_exit cli_service_sync(struct cli *cli, const struct cli_args *args)
 {
 	json_t *paths = read_paths(cli, args), *changes, *backups = json_array();
-	struct survey v = survey_standbys(
-		cli, args->arg[0], json_pack("{s:b, s:O}", "only_files", true, "paths", paths));
+	struct survey v =
+		survey_standbys(cli, args->arg[0], cli_option_value(args, "from"),
+				json_pack("{s:b, s:O}", "only_files", true, "paths", paths));
 	const char *owner = field_get_string(v.group, "current");
 	FILE *out = cli_progress_stream(cli);
 	bool apply;
@@ -280,8 +362,10 @@ enum cli_exit cli_service_sync(struct cli *cli, const struct cli_args *args)
 	changes = preview_changes(&v, json_array_size(paths), out);
 	apply = json_array_size(changes) && !cli_has_option(args, "dry-run");
 	fflush(out);
+	if (!cli_has_option(args, "replace-newer"))
+		refuse_to_undo_edits(&v, args->arg[0], changes);
 	if (apply) {
-		confirm_unless_yes(cli, args, "Make these files like those of %s", owner);
+		confirm_unless_yes(cli, args, "Make these files like those of %s", v.source);
 		backups = copy_files(&v, out);
 	} else if (!v.unchecked) {
 		text_printf(out, json_array_size(changes) ? "Nothing was changed.\n"
@@ -290,9 +374,10 @@ enum cli_exit cli_service_sync(struct cli *cli, const struct cli_args *args)
 	if (v.unchecked)
 		cli_fail_exit(cli, CLI_FAILED, "Incomplete",
 			      "some files may still differ from those of %s. Repeat this command",
-			      owner);
-	return !cli->json ? CLI_OK
-			  : cli_print_json(cli, json_pack("{s:s, s:o, s:b, s:o}", "owner", owner,
-							  "changes", changes, "applied", apply,
-							  "backups", backups));
+			      v.source);
+	return !cli->json
+		       ? CLI_OK
+		       : cli_print_json(cli, json_pack("{s:s, s:s, s:o, s:b, s:o}", "owner", owner,
+						       "source", v.source, "changes", changes,
+						       "applied", apply, "backups", backups));
 }

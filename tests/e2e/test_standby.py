@@ -12,7 +12,9 @@ from test_service_add import Hosts
 pytestmark = [pytest.mark.root, pytest.mark.netns]
 
 CHECK = 'holdfast service check app'
-SYNC = 'holdfast service sync app'
+SYNC_OLDER = 'holdfast service sync app'
+# Most tests damage the standby, whose files are then the newer ones.
+SYNC = f'{SYNC_OLDER} --replace-newer'
 PROFILE = '/etc/holdfast/profiles/app.conf'
 DROP_IN = '/etc/systemd/system/app.service.d/a.conf'
 # The test fails with the text that follows "error" in the configuration, and tries to write.
@@ -130,6 +132,38 @@ def test_rehearsal(c):
 
 
 @pytest.mark.slow
+def test_edit_is_not_undone_after_a_failover(c):
+    """Field case data-3."""
+    c.add_service()
+    c.run('n1', f'echo port 81 >>/etc/shop/main; touch /etc/shop/old; {SYNC_OLDER} --yes')
+    assert len(set(c.on_hosts('stat -c %y /etc/shop/main'))) == 1
+    c.run('n1', 'cd /etc/shop; echo port 82 >>main; echo new >new; rm old')
+    c.run('n1', 'holdfast group move app n2')
+
+    output = c.run('n3', CHECK, status=1)
+    assert 'n1: /etc/shop/main differs (newer on n1: ' in output, output
+    assert 'holdfast service sync app --from n1' in output, output
+    for paths in '', '/etc/shop/main', '/etc/shop/new':
+        c.refuses(f'{SYNC_OLDER} {paths} --yes', 'is newer on n1')
+    c.run('n1', 'cd /etc/shop; grep 82 main; test -e new -a ! -e old')
+
+    assert 'reload app.service on n2' in c.run('n3', f'{SYNC_OLDER} --from n1 --yes')
+    c.run('n2', f'cd /etc/shop; grep 82 main; test -e new -a ! -e old; {CHECK}')
+    c.run('n2', 'grep -r 81 /var/lib/holdfast/service-backups; echo port 83 >>/etc/shop/main')
+    c.refuses(f'{SYNC_OLDER} --from n1 --yes', 'is newer on n2')
+
+
+@pytest.mark.slow
+def test_script_of_the_command_is_compared(c):
+    """Field case data-6."""
+    c.write('n1', '/srv/worker/run', 'exec sleep infinity\n')
+    c.install_unit('ExecStart=/bin/sh /srv/worker/run')
+    c.run('n1', 'systemctl start app; holdfast service add app --isolate --yes --local-data')
+    assert '/srv/worker/run is missing' in c.findings()
+    c.run('n1', f'{SYNC_OLDER} /srv/worker/run --yes; {CHECK}; holdfast group move app n2')
+
+
+@pytest.mark.slow
 def test_disk_that_only_the_owner_mounts(c):
     """The cluster does not know the disk. The standby must neither mount it nor fill its place."""
     mount = '[Mount]\nWhat=none\nWhere=/etc/shop/disk\nType=tmpfs\n'
@@ -139,7 +173,8 @@ def test_disk_that_only_the_owner_mounts(c):
     c.run('n1', 'mountpoint /etc/shop/disk; touch /etc/shop/disk/rows')
     c.run('n2', 'touch /etc/shop/disk/hidden')
     assert not c.findings()
-    c.run('n2', '! mountpoint /etc/shop/disk')
+    c.run('n2', f'{SYNC} --from n2 --yes; ! mountpoint /etc/shop/disk')
+    assert c.run('n1', 'ls /etc/shop/disk') == 'rows\n'
 
 
 @pytest.mark.slow

@@ -131,7 +131,8 @@ def test_isolated_service_with_replicated_data():
 
 def test_sync_copies_labels():
     owner = find_owner('main')
-    guest(owner, f'echo secret >{KEY}; chcon -t cert_t {KEY}; holdfast service sync nginx --yes')
+    guest(owner, f'echo secret >{KEY}; chcon -t cert_t {KEY}')
+    guest(owner, f'holdfast service sync nginx {KEY} --yes')
     assert read_types(3 - owner, KEY) == ['cert_t']
 
 

@@ -293,10 +293,11 @@ TEST(removal_deletes_only_an_unfinished_copy_after_confirmation)
 
 /* ---- service check and sync (G16c) ---- */
 
-#define FINDINGS                                                                   \
-	"{'n2 check-standby': {'findings': [{'id': 'plain', 'path': '/etc/app'}, " \
-	"{'id': 'accepted', 'path': '/etc/own', 'accepted': true}, "               \
-	"{'id': 'guessed', 'path': '/etc/shared', 'guessed': true}, {'id': 'package'}]}}"
+#define FINDINGS                                                                                   \
+	"{'n2 check-standby': {'findings': [{'id': 'plain', 'path': '/etc/app', 'newer': false}, " \
+	"{'id': 'accepted', 'path': '/etc/own', 'accepted': true, 'newer': false}, "               \
+	"{'id': 'guessed', 'path': '/etc/shared', 'guessed': true, 'action': 'add'}, "             \
+	"{'id': 'package'}]}}"
 
 TEST(sync_copies_accepted_and_guessed_files_only_if_they_are_named)
 {
@@ -316,6 +317,36 @@ TEST(files_are_copied_and_findings_accepted_only_after_confirmation)
 	assert_string_equal(run("service sync app --yes --dry-run", CLI_OK, ""), only_compared);
 	assert_string_equal(run("service check app --accept", CLI_USAGE, "confirmation"),
 			    only_compared);
+}
+
+/* Field case data-3. A node with version 0.10.0 does not say which copy is newer. */
+TEST(file_that_is_or_may_be_newer_is_replaced_only_on_request)
+{
+	static const char *const fields[] = {", 'newer': true", ""};
+
+	EACH (field, fields) {
+		cluster = (struct cluster){
+			.outputs =
+				format_text("{'n2 check-standby': {'findings': [{'id': 'new', "
+					    "'path': '/etc/a', 'action': 'add'}, {'id': 'edited', "
+					    "'path': '/etc/b', 'action': 'replace'%s}]}}",
+					    *field)};
+		assert_string_equal(run("service sync app /etc --yes", CLI_FAILED, "newer on n2"),
+				    "n2 check-standby\n");
+		assert_has(run("service sync app --yes --replace-newer", CLI_OK, ""),
+			   "n2 sync-standby ['new', 'edited']\n");
+	}
+}
+
+TEST(sync_from_a_standby_needs_nodes_that_understand_it)
+{
+	cluster = (struct cluster){.outputs = "{'n1 check-standby': {'source': 'n2', 'findings': "
+					      "[{'id': 'a', 'path': '/etc/a', 'newer': false}]}}"};
+	assert_string_equal(run("service sync app --yes --from n2", CLI_OK, ""),
+			    "n1 check-standby\nn1 sync-standby ['a']\n");
+	(void)run("service sync app --yes --from n3", CLI_USAGE, "not a node that can run");
+	cluster = (struct cluster){0};
+	(void)run("service sync app --yes --from n2", CLI_FAILED, "only from the owner");
 }
 
 TEST(standby_that_was_not_compared_does_not_count_as_equal)

@@ -5,6 +5,7 @@
  */
 #include "cli/service/node/standby.h"
 #include "lib/util/hex.h"
+#include "tests/unit/action_log.h"
 #include "tests/unit/fake.h"
 #include "tests/unit/step_fixture.h"
 
@@ -433,7 +434,7 @@ TEST(account_does_not_gain_a_directory_of_root_with_files, setup, root_scratch_r
 
 /* ---- the files of a service, and its configuration test ---- */
 
-static const char *unit_user = "";
+static const char *unit_user = "", *unit_command = "[]";
 static bool has_dynamic_user;
 static unsigned int transient_units;
 
@@ -443,6 +444,8 @@ FAKE(const char *, unit_get_string)(const char *, const char *, const char *prop
 		return "loaded";
 	if (strcmp(property, "Result") == 0)
 		return "success";
+	if (strcmp(property, "WorkingDirectory") == 0)
+		return "-/srv/test/etc";
 	return strcmp(property, "User") == 0 ? unit_user : "";
 }
 
@@ -458,7 +461,7 @@ FAKE(json_t *, unit_get_list)(const char *, const char *, const char *)
 
 FAKE(json_t *, unit_list_start_words)(const char *)
 {
-	return json_array();
+	return parse_json(unit_command);
 }
 
 FAKE(sd_bus_message *, unit_open_array)(const char *, const char *, const char *, const char *)
@@ -577,6 +580,36 @@ TEST(account_cannot_add_files_of_root_to_the_configuration, setup, root_scratch_
 		manifest_collect(&s, &manifest);
 		if (!!json_object_get(manifest.files, in_scratch("private/key")) != row->listed)
 			fail_msg("after %s", row->change);
+	}
+}
+
+/* Field case data-6. */
+TEST(files_that_the_command_names_are_compared_but_not_copied_unasked, setup, root_scratch_remove)
+{
+	static const char *const words[] = {"/srv/test/etc/script",
+					    "script",
+					    "./script",
+					    "--run=script",
+					    "--run=/srv/test/etc/script",
+					    "-f/srv/test/etc/script",
+					    "link"};
+	const struct standby s = {.unit = "app.service", .mounts = mounts};
+
+	shell_in_scratch("echo include /srv/test/private/key >etc/script; ln -s script etc/link");
+	EACH (word, words) {
+		_cleanup_(manifest_free) struct manifest manifest = {0};
+		const json_t *script;
+
+		unit_command =
+			format_text("['/bin/sh', '%s', '/srv/test/private', '/srv/test/home/key', "
+				    "'/srv/test/home/link/key']",
+				    *word);
+		manifest_collect(&s, &manifest);
+		unit_command = "[]";
+		script = json_object_get(manifest.files, in_scratch("etc/script"));
+		if (!field_get_bool(field_get_object(script, "listing"), "guessed"))
+			fail_msg("with %s", *word);
+		assert_null(json_object_get(manifest.files, in_scratch("private/key")));
 	}
 }
 

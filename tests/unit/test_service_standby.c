@@ -19,6 +19,8 @@
 static struct node {
 	/* The owner's replies to the first call, to the second page and to a look-up, or NULL. */
 	const char *description, *second_page, *look_up;
+	const char *times; /* the owner's reply to "read-times", or NULL */
+	const char *mount; /* of the standby's file, or NULL */
 	bool too_many_files;
 	const char *command; /* ExecStart= */
 	const char *user;    /* User= */
@@ -111,6 +113,9 @@ FAKE(void, manifest_collect)(const struct standby *, struct manifest *ret)
 					 json_pack("{s:{s:s}}", in_scratch("conf"), "type", "file"),
 				 .packages = json_object(),
 				 .truncated = node.too_many_files};
+	if (node.mount)
+		(void)json_object_set_new(json_object_get(ret->files, in_scratch("conf")),
+					  "listing", json_pack("{s:s}", "mount", node.mount));
 }
 
 FAKE(json_t *, sync_apply)(const struct standby *, const json_t *changes)
@@ -138,6 +143,8 @@ FAKE(int, varlink_client_call)
 			     : json_object_get(input, "offset") ? node.second_page
 								: node.description;
 
+	if (field_equals(parameters, "step", "read-times"))
+		output = node.times;
 	*ret = output ? json_pack("{s:o}", "output", parse_json(output)) : NULL;
 	return output ? 0 : -ETIMEDOUT;
 }
@@ -264,6 +271,60 @@ TEST(files_of_a_disk_that_only_the_owner_has_mounted_are_not_copied, setup, scra
 		describe_files(format_text("'%s': {'type': 'file', 'listing': {'mount': '%s'}}",
 					   in_scratch("mnt/table"), in_scratch("mnt")));
 	assert_has(compare_files(), "{'compared': true, 'findings': []");
+}
+
+TEST(copy_from_a_standby_leaves_a_disk_of_the_owner_alone, setup, scratch_remove)
+{
+	static const char input[] = "'only_files': true, 'source': 'n2'";
+
+	node.description = describe_files("");
+	node.look_up = describe_files(format_text("'%s': null", in_scratch("conf")));
+	assert_has(run_step_for_text("check-standby", input), "is not on n2");
+	node.mount = scratch;
+	assert_has(run_step_for_text("check-standby", input), "'findings': []");
+}
+
+/* The owner's clock is `ahead_s` ahead, and its copy of "conf" has these ages. */
+static const char *compare_with_ages(int ahead_s, int mtime_age_s, int ctime_age_s)
+{
+	long long now_us = (time(NULL) + ahead_s) * 1000000LL;
+
+	node.times = format_text("{'now_wall_us': %lld, 'times': {'%s': {'mtime_us': %lld, "
+				 "'ctime_us': %lld}}}",
+				 now_us, in_scratch("conf"), now_us - mtime_age_s * 1000000LL,
+				 now_us - ctime_age_s * 1000000LL);
+	return compare_files();
+}
+
+/* Field case data-3. */
+TEST(newer_copy_is_found_whatever_the_clocks_say, setup, scratch_remove)
+{
+	static const int offsets_s[] = {0, 86400, -86400};
+
+	shell_in_scratch("touch -d '1 hour ago' conf");
+	node.description = describe_files(owner_file("conf", "1"));
+	assert_lacks(compare_files(), "'newer'");
+	EACH (offset_s, offsets_s) {
+		assert_has(compare_with_ages(*offset_s, 3700, 0), "'newer': true");
+		assert_has(compare_with_ages(*offset_s, 3500, 3500), "'newer': false");
+	}
+}
+
+TEST(new_mode_and_new_name_count_as_edits, setup, scratch_remove)
+{
+	char content[FINGERPRINT_SIZE];
+
+	shell_in_scratch("touch -d '1 day ago' conf");
+	fingerprint_data("standby\n", strlen("standby\n"), content);
+	node.description = describe_files(owner_file("conf", content));
+	assert_has(compare_with_ages(0, 100, 100), "'newer': true");
+	assert_has(compare_with_ages(0, 100, -100), "'newer': false");
+
+	/* The owner reports the times of the directory from which it may have removed the file. */
+	node.description = describe_files("");
+	node.look_up = describe_files(format_text("'%s': null", in_scratch("conf")));
+	assert_has(compare_with_ages(0, 100, 100), "'newer': true");
+	assert_has(compare_with_ages(0, -100, -100), "'newer': false");
 }
 
 /* The owner has the file "keys/a", and its directory with these attributes. */

@@ -45,6 +45,7 @@ enum origin {
 	SINGLE,	     /* a file or a link */
 	INCLUDED,    /* like TREE, but the configuration includes it or links to it */
 	CERTIFICATE, /* a file that the configuration names, if it has a key or a certificate */
+	ARGUMENT,    /* a file that the unit's command names */
 	ANCESTOR,    /* a directory that a copy may have to create or to restrict */
 };
 
@@ -210,7 +211,7 @@ static bool is_wanted(const struct collection *c, const struct place *p, const s
 	     !(origin == INCLUDED && field_get_bool(known, "ancestor"))))
 		return false;
 	if (S_ISDIR(st->st_mode))
-		return origin != SINGLE && origin != CERTIFICATE;
+		return origin != SINGLE && origin != CERTIFICATE && origin != ARGUMENT;
 	if (origin != CERTIFICATE)
 		return true;
 	return S_ISLNK(st->st_mode) ? links_to_certificate(c, p) : st->st_size < (1 << 20);
@@ -226,7 +227,7 @@ static void follow_entry(struct collection *c, const struct place *p, const json
 	if (field_equals(entry, "type", "link") && p->writer == ROOT_ONLY &&
 	    field_equals(entry, "user", "root"))
 		enqueue(c, get_target(p, entry, path),
-			origin == CERTIFICATE ? CERTIFICATE : INCLUDED);
+			origin == CERTIFICATE || origin == ARGUMENT ? origin : INCLUDED);
 	(void)snprintf(path, sizeof path, "%.*s", (int)(p->name - p->path - 1), p->path);
 	if (*path && !json_object_get(c->manifest->files, path))
 		enqueue(c, path, ANCESTOR);
@@ -286,7 +287,7 @@ static void add_path(struct collection *c, const char *path, enum origin origin)
 	if (json_object_size(c->manifest->files) > FILES_MAX || c->bytes > BYTES_MAX)
 		c->manifest->truncated = true;
 	follow_entry(c, &p, entry, origin);
-	if (data && origin != CERTIFICATE && place_add_writers(p.writer, &st) == ROOT_ONLY)
+	if (data && origin <= INCLUDED && place_add_writers(p.writer, &st) == ROOT_ONLY)
 		enqueue_references(c, data);
 }
 
@@ -307,11 +308,32 @@ static json_t *find_program(const char *name)
 	return json_string(name);
 }
 
-/* Any other argument may be the service's data. */
+/* Any other argument may be the service's data, so it is copied only on request. */
 static bool is_configuration_argument(const char *path)
 {
 	return strncmp(path, "/etc/", strlen("/etc/")) == 0 ||
 	       fnmatch("*.@(cfg|conf|ini|toml|yaml|yml)", path, FNM_EXTMATCH) == 0;
+}
+
+/* The path may follow an option, as in --script=PATH, or be relative to the working directory. */
+static void enqueue_argument(struct collection *c, const char *word)
+{
+	const char *directory = unit_get_string(c->s->unit, SERVICE_INTERFACE, "WorkingDirectory");
+	const char *equals = strchr(word, '=');
+	char path[2 * PATH_MAX];
+
+	if (*word != '/' && equals)
+		word = equals + 1;
+	else if (*word == '-')
+		word = strchrnul(word, '/');
+	if (!*word)
+		return;
+	directory += strspn(directory, "!-");
+	if (*word == '/')
+		(void)snprintf(path, sizeof path, "%s", word);
+	else
+		(void)snprintf(path, sizeof path, "%s/%s", directory, word);
+	enqueue(c, path, ARGUMENT);
 }
 
 static void enqueue_unit_files(struct collection *c, const char *file, const json_t *command)
@@ -334,6 +356,8 @@ static void enqueue_unit_files(struct collection *c, const char *file, const jso
 		path = strchrnul(json_string_value(word), '/');
 		if (i == 0 || is_configuration_argument(path))
 			enqueue(c, path, SINGLE);
+		if (i > 0)
+			enqueue_argument(c, json_string_value(word));
 	}
 }
 

@@ -160,7 +160,7 @@ json_t *owner_describe(const struct standby *s, const json_t *input)
 json_t *owner_run_step(const struct standby *s, const char *step, json_t *input)
 {
 	static struct varlink_client *client;
-	const char *owner = field_get_string(s->context, "owner");
+	const char *owner = s->source ?: field_get_string(s->context, "owner");
 	json_auto_t *parameters =
 		json_pack("{s:s, s:s, s:o}", "unit", s->unit, "step", step, "input", input);
 	json_auto_t *reply = NULL;

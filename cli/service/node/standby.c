@@ -2,9 +2,9 @@
 /*
  * The steps that check a standby (G16c). A finding is {"kind", "text", "id", "accepted"}, where
  * "kind" is "obstacle", "difference" or "note". The finding about a file also has "path" and
- * "action", and "exposes" if it is a directory that admits more accounts than the owner's. "id"
- * stands for the finding with the states of both nodes, in either order, so an acceptance outlasts
- * a move but not a further change.
+ * "action"; "same_content" if only its owner or mode differs; and "exposes" if it is a directory
+ * that admits more accounts than the owner's. "id" stands for the finding with the states of both
+ * nodes, in either order, so an acceptance outlasts a move but not a further change.
  */
 #include "cli/service/node/standby.h"
 #include "include/config_mounts.h"
@@ -23,6 +23,7 @@
 #include <systemd/sd-daemon.h>
 
 #define REPLY_BYTES  (40 * 1024)
+#define TIMES_BYTES  100 /* what newer_mark_findings() adds to a finding */
 #define ACCEPTED_MAX 4096
 
 struct report {
@@ -121,35 +122,54 @@ static bool admits_more_accounts(const json_t *ours, const json_t *theirs)
 	return our_mode & (S_IRWXG | S_IRWXO) & ~allowed;
 }
 
+static const char *get_source_name(const struct standby *s)
+{
+	return s->source ?: "the owner";
+}
+
+static json_t *describe_difference(const struct standby *s, const char *path, const json_t *ours,
+				   const json_t *theirs)
+{
+	const char *action = "replace";
+	json_t *finding;
+
+	if (!ours) {
+		finding = make_finding("difference", "%s is missing", path);
+		action = "add";
+	} else if (!theirs) {
+		finding = make_finding("difference", "%s is not on %s", path, get_source_name(s));
+		action = "remove";
+	} else if (admits_more_accounts(ours, theirs)) {
+		finding = make_finding("difference", "%s admits more accounts than on %s", path,
+				       get_source_name(s));
+		(void)json_object_set_new(finding, "exposes", json_true());
+	} else if (has_same_value(ours, theirs, "content")) {
+		finding = make_finding("difference", "%s has another owner or mode", path);
+		(void)json_object_set_new(finding, "same_content", json_true());
+	} else {
+		finding = make_finding("difference", "%s differs", path);
+	}
+	(void)json_object_update_new(finding,
+				     json_pack("{s:s, s:s}", "path", path, "action", action));
+	return finding;
+}
+
 static void compare_file(struct report *r, const char *path, const json_t *listed)
 {
 	json_auto_t *ours = read_local_entry(r->s, path);
 	json_auto_t *theirs = json_is_null(listed) ? NULL : json_deep_copy(listed);
 	const json_t *listing = field_get_object(listed, "listing");
-	const char *problem = "differs";
-	bool exposes = admits_more_accounts(ours, theirs);
 	json_t *finding;
 
 	(void)json_object_del(theirs, "listing");
-	if ((!ours && !theirs) || json_equal(ours, theirs) ||
-	    (ours && field_get_bool(listing, "ancestor") && !exposes))
+	if ((!ours && !theirs) || json_equal(ours, theirs))
 		return;
-	if (!ours || !theirs)
-		problem = ours ? "is not on the owner" : "is missing";
-	else if (exposes)
-		problem = "admits more accounts than on the owner";
-	else if (has_same_value(ours, theirs, "content"))
-		problem = "has another owner or mode";
-	finding = make_finding("difference", "%s %s", path, problem);
-	(void)json_object_update_new(finding,
-				     json_pack("{s:s, s:s, s:b, s:O*}", "path", path, "action",
-					       !ours	 ? "add"
-					       : !theirs ? "remove"
-							 : "replace",
-					       "guessed", field_get_bool(listing, "guessed"),
-					       "wanted", theirs));
-	if (exposes)
-		(void)json_object_set_new(finding, "exposes", json_true());
+	if (ours && field_get_bool(listing, "ancestor") && !admits_more_accounts(ours, theirs))
+		return;
+	finding = describe_difference(r->s, path, ours, theirs);
+	(void)json_object_update_new(finding, json_pack("{s:b, s:O*}", "guessed",
+							field_get_bool(listing, "guessed"),
+							"wanted", theirs));
 	add_finding(r, finding, path, ours, theirs);
 }
 
@@ -158,19 +178,27 @@ static int compare_strings(const void *a, const void *b)
 	return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/*
- * A script or an OCF agent may have mounted a shared disk on the owner alone. Its files are not
- * missing here, and a copy would write them into the empty mount point.
- */
-static bool is_on_owners_disk(const json_t *theirs, const char *path)
+/* Returns the mount point of the nearest path that a manifest lists, or "" for the root. */
+static const char *find_listed_mount(const json_t *files, const char *path)
 {
 	_cleanup_free_ char *copy = check_alloc(strdup(path));
-	const char *mount;
 
-	while (*copy && !field_get_object(json_object_get(theirs, copy), "listing"))
+	while (*copy && !field_get_object(json_object_get(files, copy), "listing"))
 		*strrchr(copy, '/') = '\0';
-	mount = field_get_string(field_get_object(json_object_get(theirs, copy), "listing"),
-				 "mount");
+	return field_get_string(field_get_object(json_object_get(files, copy), "listing"), "mount");
+}
+
+/*
+ * A script or an OCF agent may have mounted a shared disk on the owner alone. A copy from the owner
+ * would write its files into the empty mount point, and a copy to the owner would remove them.
+ */
+static bool is_on_owners_disk(const struct standby *s, const json_t *ours, const json_t *theirs,
+			      const char *path)
+{
+	const char *mount = find_listed_mount(theirs, path);
+
+	if (s->source && strcmp(mount, find_listed_mount(ours, path)) != 0)
+		return true;
 	return *mount && !path_is_mount_point(mount);
 }
 
@@ -188,7 +216,7 @@ static void compare_files(struct report *r, const json_t *ours, json_t *theirs)
 	}
 	qsort(paths, n, sizeof *paths, compare_strings);
 	for (size_t i = 0; i < n; i++)
-		if (!is_on_owners_disk(theirs, paths[i]))
+		if (!is_on_owners_disk(r->s, ours, theirs, paths[i]))
 			compare_file(r, paths[i], json_object_get(theirs, paths[i]));
 }
 
@@ -419,7 +447,7 @@ static bool is_selected(const json_t *finding, const json_t *input)
 	return !json_array_size(field_get_array(input, "paths"));
 }
 
-/* The reply has room for about 150 findings. "next" is the "offset" of the following ones, or 0. */
+/* The reply has room for about 120 findings. "next" is the "offset" of the following ones, or 0. */
 static json_t *check_standby(const struct standby *s, const json_t *input)
 {
 	_cleanup_(report_free) const struct report r =
@@ -431,15 +459,18 @@ static json_t *check_standby(const struct standby *s, const json_t *input)
 		if (!is_selected(finding, input))
 			continue;
 		(void)json_object_del(finding, "wanted");
-		bytes += json_dumpb(finding, NULL, 0, JSON_ENSURE_ASCII);
+		bytes += json_dumpb(finding, NULL, 0, JSON_ENSURE_ASCII) + TIMES_BYTES;
 		(void)json_array_append(shown, finding);
 	}
-	return json_pack("{s:o, s:i, s:b}", "findings", shown, "next",
-			 i < json_array_size(r.findings) ? (int)i : 0, "compared", r.compared);
+	newer_mark_findings(s, shown);
+	return json_pack("{s:o, s:i, s:b, s:s*}", "findings", shown, "next",
+			 i < json_array_size(r.findings) ? (int)i : 0, "compared", r.compared,
+			 "source", s->source);
 }
 
 /* Fails the step if one of the changes would write below `directory`, which stays too open. */
-static void refuse_copies_into(const char *directory, const json_t *changes)
+static void refuse_copies_into(const struct standby *s, const char *directory,
+			       const json_t *changes)
 {
 	json_t *change;
 	size_t i;
@@ -448,9 +479,9 @@ static void refuse_copies_into(const char *directory, const json_t *changes)
 		const char *path = field_get_string(change, "path");
 
 		if (json_object_get(change, "wanted") && config_path_is_inside(path, directory))
-			step_fail("%s was not copied, because %s admits more accounts than on the "
-				  "owner. Restrict that directory, or add its path to this command",
-				  path, directory);
+			step_fail("%s was not copied, because %s admits more accounts than on %s. "
+				  "Restrict that directory, or add its path to this command",
+				  path, directory, get_source_name(s));
 	}
 }
 
@@ -477,7 +508,7 @@ static json_t *sync_standby(const struct standby *s, const json_t *input)
 	json_array_foreach (r.findings, i, finding) {
 		if (field_get_bool(finding, "exposes") &&
 		    !string_array_contains(ids, field_get_string(finding, "id")))
-			refuse_copies_into(field_get_string(finding, "path"), changes);
+			refuse_copies_into(s, field_get_string(finding, "path"), changes);
 	}
 	backup = sync_apply(s, changes);
 	if (changes_units)
@@ -497,6 +528,7 @@ static const struct {
 	{"accept-findings", accept_findings, true},
 	{"describe", owner_describe, false},
 	{"read-file", sync_read_file, false},
+	{"read-times", newer_read_times, false},
 };
 
 static size_t find_step(const char *name)
@@ -519,7 +551,9 @@ json_t *standby_run_step(const char *unit, const char *step, const json_t *param
 	size_t n = 0, size = json_array_size(field_get_array(context, "mount_points"));
 	_cleanup_free_ char **mounts = check_alloc(calloc(size + 1, sizeof *mounts));
 	json_auto_t *profile = NULL;
+	const json_t *input = field_get_object(parameters, "input");
 	char real[PATH_MAX];
+	struct standby s;
 	json_t *reply;
 
 	if (!json_object_size(context))
@@ -533,9 +567,13 @@ json_t *standby_run_step(const char *unit, const char *step, const json_t *param
 	/* Without a reference, systemd would load a stopped unit again for each query. */
 	(void)sd_bus_call_method(unit_get_bus(), MANAGER_NAME, unit_get_path(unit), UNIT_INTERFACE,
 				 "Ref", NULL, NULL, "");
-	reply = steps[find_step(step)].run(
-		&(struct standby){unit, profile, context, mounts, steps[find_step(step)].requested},
-		field_get_object(parameters, "input"));
+	s = (struct standby){.unit = unit,
+			     .profile = profile,
+			     .context = context,
+			     .mounts = mounts,
+			     .requested = steps[find_step(step)].requested,
+			     .source = json_string_value(json_object_get(input, "source"))};
+	reply = steps[find_step(step)].run(&s, input);
 	while (n)
 		free(mounts[--n]);
 	return reply;

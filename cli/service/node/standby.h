@@ -35,6 +35,8 @@ struct standby {
 	const json_t *context;
 	char **mounts;	/* the resolved mount points; ends with NULL */
 	bool requested; /* by an administrator's command, and not by the daemon's timer */
+	/* With `service sync --from`, the node that takes the owner's part; otherwise NULL. */
+	const char *source;
 };
 
 /* ---- standby.c ---- */
@@ -133,6 +135,20 @@ void manifest_free(const struct manifest *manifest);
  * object. The value is true if the text includes that path.
  */
 json_t *manifest_find_references(char *text);
+
+/* ---- newer.c ---- */
+
+/* The step with which the owner reports when files were changed. */
+json_t *newer_read_times(const struct standby *s, const json_t *input);
+/*
+ * Adds these fields to each finding about a file that a copy would replace or remove, unless the
+ * owner does not report its time:
+ *
+ *   newer                   this node has changed the file later than the owner
+ *   changed_wall_us         when this node has changed it
+ *   source_changed_wall_us  when the owner has, by this node's clock
+ */
+void newer_mark_findings(const struct standby *s, const json_t *findings);
 
 /* ---- rehearse.c ---- */
 

@@ -36,8 +36,9 @@ json_t *sync_read_file(const struct standby *s, const json_t *input)
 	json_auto_t *entry =
 		place_open(s->mounts, path, &p) < 0 ? NULL : place_read_entry(&p, &data, &n);
 	char safe_path[PATH_MAX + 32], label[LABEL_SIZE];
+	struct stat st;
 
-	if (!entry ||
+	if (!entry || fstatat(p.directory, p.name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
 	    !json_equal(json_object_get(entry, "content"), json_object_get(input, "content")))
 		step_fail("%s has changed meanwhile. Repeat this command", path);
 	(void)snprintf(safe_path, sizeof safe_path, "/proc/self/fd/%d/%s", p.directory, p.name);
@@ -48,8 +49,9 @@ json_t *sync_read_file(const struct standby *s, const json_t *input)
 		hex_encode(data + offset, n - offset < CHUNK_BYTES ? n - offset : CHUNK_BYTES,
 			   text);
 	label_get(safe_path, label);
-	return json_pack("{s:s, s:b, s:o*}", "data", text, "more", offset + CHUNK_BYTES < n,
-			 "label", json_string(label));
+	return json_pack("{s:s, s:b, s:o*, s:[I, I]}", "data", text, "more",
+			 offset + CHUNK_BYTES < n, "label", json_string(label), "mtime",
+			 (json_int_t)st.st_mtim.tv_sec, (json_int_t)st.st_mtim.tv_nsec);
 }
 
 /* ---- writing ---- */
@@ -155,7 +157,7 @@ static int sync_directory(const struct place *p)
 
 /* ---- the three passes of a copy ---- */
 
-/* Adds the owner's "data" and "label" to a change, so that no later pass needs the owner. */
+/* Adds the "data", "label" and "mtime" to a change, so that no later pass needs the owner. */
 static void fetch_file(const struct standby *s, json_t *change)
 {
 	const char *path = field_get_string(change, "path");
@@ -181,6 +183,7 @@ static void fetch_file(const struct standby *s, json_t *change)
 		    hex_decode(field_get_string(chunk, "data"), length, data + n) < 0)
 			step_fail("the owner has not sent %s", path);
 		(void)json_object_set(change, "label", json_object_get(chunk, "label"));
+		(void)json_object_set(change, "mtime", json_object_get(chunk, "mtime"));
 		n += length;
 		more = length && field_get_bool(chunk, "more");
 	}
@@ -233,6 +236,18 @@ static int clear_place(const struct place *p, const json_t *wanted)
 											   : 0;
 }
 
+/* With the time of the copy, a file would count as a newer edit. Version 0.10.0 sends no time. */
+static void restore_time(const struct place *p, const json_t *mtime)
+{
+	const struct timespec times[2] = {
+		{.tv_nsec = UTIME_OMIT},
+		{.tv_sec = json_integer_value(json_array_get(mtime, 0)),
+		 .tv_nsec = json_integer_value(json_array_get(mtime, 1))}};
+
+	if (mtime)
+		(void)utimensat(p->directory, p->name, times, AT_SYMLINK_NOFOLLOW);
+}
+
 /*
  * Returns false after an error, and stores the first one in `errmsg`. One obstacle must not leave
  * the other files half changed.
@@ -254,6 +269,8 @@ static bool change_path(const struct standby *s, const json_t *change, bool writ
 		r = write ? write_entry(&p, wanted, json_object_get(change, "data"),
 					field_get_string(change, "label"))
 			  : clear_place(&p, wanted);
+	if (r >= 0 && write && !field_equals(wanted, "type", "directory"))
+		restore_time(&p, json_object_get(change, "mtime"));
 	r = r < 0 ? r : sync_directory(&p);
 	if (r < 0 && !*errmsg)
 		(void)snprintf(errmsg, PATH_MAX, "cannot change %.1000s: %s", path,
