@@ -63,9 +63,6 @@ static void add_footprint_options(const struct resource_config *resource, const 
 	env_add(options, "script=%s", command[0]);
 	for (char *const *arg = command + 1; *arg; arg++)
 		env_add(options, "word=%s", *arg);
-	/* The guests of a clone run on all nodes, and outlast a demotion. */
-	for (char *const *arg = priv->stop; !resource->everywhere && arg && *arg; arg++)
-		env_add(options, "stop=%s", *arg);
 }
 
 const struct resource_driver exec_driver = {

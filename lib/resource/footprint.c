@@ -4,7 +4,7 @@
  * belong to it. The kernel does not say which process created a mount or an address. An item
  * therefore belongs to a resource that declares the item. An item also belongs to a resource if the
  * item appeared during the resource's start and has no other known origin. A guest belongs only
- * to a resource that names it (G34a). This file never removes a mount, an address or a guest.
+ * to a resource that declares it (G34a). This file never removes a mount, an address or a guest.
  */
 #include "lib/resource/footprint.h"
 
@@ -60,10 +60,9 @@ struct query {
 struct items {
 	struct footprint_item *list;
 	size_t n;
-	char *text; /* the strings of the items point into this field and the next four */
+	char *text; /* the strings of the items point into this field and the next three */
 	struct net_local_address *addresses;
 	char **sessions;
-	struct guest_claims *claims;
 	struct guest *guests;
 	/* The remaining fields are used only for a footprint file. */
 	const char *group;
@@ -84,7 +83,6 @@ static void items_free(const struct items *items)
 	free(items->list);
 	free(items->text);
 	free(items->addresses);
-	free(items->claims);
 	free(items->guests);
 	(void)exec_env_free(items->sessions);
 }
@@ -219,60 +217,20 @@ static int read_kernel_items(struct items *ret)
 	return r < 0 ? r : read_login_sessions(ret);
 }
 
-/*
- * Adds the running guests that the resource names. A strong claim is also an item itself, because
- * its guest may appear only after the start has returned.
- */
-static int read_claimed_guests(const struct query *query, struct items *ret)
-{
-	struct guest_claims *claims = ret->claims = calloc(1, sizeof *claims);
-	size_t n = 0, end[GUEST_CLAIMS_MAX] = {0};
-	int r = 0;
-
-	if (!claims)
-		return -ENOMEM;
-	guest_claim_declared(query->options, claims);
-	guest_claim_stopped(query->options, query->resource, claims);
-	for (size_t i = 0; r >= 0 && i < claims->n; i++) {
-		r = guest_find_running(claims->list[i].key, &ret->guests, &n);
-		end[i] = n;
-	}
-	for (size_t i = 0, k = 0; r >= 0 && i < claims->n; i++) {
-		bool strong = claims->list[i].evidence >= GUEST_STOPPED;
-		struct footprint_item item = {.kind = FOOTPRINT_GUEST,
-					      .name = "-",
-					      .source = claims->list[i].key,
-					      .named = true};
-
-		r = strong ? items_add(ret, &item) : 0;
-		for (; r >= 0 && k < end[i]; k++) {
-			item.name = ret->guests[k].cgroup;
-			item.source = ret->guests[k].key;
-			item.named = strong && !ret->guests[k].in_other_project;
-			r = items_add(ret, &item);
-		}
-	}
-	return r;
-}
-
-/* A guest whose state cannot be read counts as running. */
-static bool is_guest_running(const char *key, const char *cgroup, char ret[static PROC_TEXT_SIZE])
+/* Returns 0, FOOTPRINT_PRESENT or -errno. Unless the result is 0, `ret` describes it. */
+static int check_guest(const struct footprint_item *item, char ret[static PROC_TEXT_SIZE])
 {
 	_cleanup_free_ struct guest *guests = NULL;
 	char process[PROC_NAME_SIZE];
-	size_t n = 0, i = 0;
-	int r = guest_find_running(key, &guests, &n);
+	size_t n = 0;
+	int r = guest_find_running(item->source, &guests, &n);
+	const char *key = n > 0 ? guests[0].key : item->source, *slash = strchrnul(key, '/');
 
-	while (i < n && guests[i].in_other_project)
-		i++;
-	if (i < n)
-		key = guests[i].key;
-	else if (r >= 0 && !(*cgroup == '/' && proc_cgroup_is_populated(cgroup, process)))
-		return false;
-	(void)snprintf(ret, PROC_TEXT_SIZE, "%.*s guest %.40s %s", (int)strcspn(key, "/"), key,
-		       strchrnul(key, '/') + !!strchr(key, '/'),
-		       r < 0 ? "cannot be inspected" : "is still running");
-	return true;
+	if (n > 0 || (*item->name == '/' && proc_cgroup_is_populated(item->name, process)))
+		r = FOOTPRINT_PRESENT;
+	(void)snprintf(ret, PROC_TEXT_SIZE, "%.*s guest %.40s %s", (int)(slash - key), key,
+		       *slash ? slash + 1 : "", r < 0 ? "cannot be inspected" : "is still running");
+	return r;
 }
 
 /* Returns the number of the block device that `path` names, or 0 if it names none. */
@@ -424,8 +382,8 @@ static int save_footprint_file(const struct query *query, const struct items *re
 
 static bool is_same_item(const struct footprint_item *a, const struct footprint_item *b)
 {
-	if (a->kind == FOOTPRINT_GUEST)
-		return b->kind == a->kind && strcmp(a->source, b->source) == 0;
+	if (a->kind == FOOTPRINT_GUEST && strcmp(a->source, b->source) != 0)
+		return false;
 	return a->kind == b->kind && strcmp(a->name, b->name) == 0 &&
 	       (a->kind == FOOTPRINT_ADDRESS || a->id == b->id);
 }
@@ -437,6 +395,73 @@ static const struct footprint_item *find_same_item(const struct items *items,
 		if (is_same_item(item, like))
 			return item;
 	return NULL;
+}
+
+/* ---- declared guests (G34a) ---- */
+
+static int add_guest_item(struct items *footprint, const char *key, const char *cgroup)
+{
+	const struct footprint_item item = {
+		.kind = FOOTPRINT_GUEST, .name = cgroup, .source = key, .named = true};
+
+	return find_same_item(footprint, &item) ? 0 : items_add(footprint, &item);
+}
+
+/* A key is an item even without a running guest, which may appear after the start has returned. */
+static int add_declared_guests(const struct query *query, struct items *footprint)
+{
+	const char *definition = get_option(query, "domain=");
+	int r = 0;
+
+	for (char **at = query->options; r >= 0 && *at; at++)
+		if (strncmp(*at, "guest=", 6) == 0)
+			r = add_guest_item(footprint, *at + 6, "-");
+	if (r < 0 || !*definition)
+		return r;
+	footprint->text = guest_read_domain_key(definition);
+	return footprint->text ? add_guest_item(footprint, footprint->text, "-") : 0;
+}
+
+/* Adds the cgroups of the running guests, which still find a guest after it has been renamed. */
+static int add_guest_cgroups(const struct query *query, struct items *footprint)
+{
+	bool missing = *get_option(query, "domain=") && !footprint->text;
+	size_t n = 0;
+	int r = 0;
+
+	for_each_item (item, footprint) {
+		size_t first = n;
+
+		if (item->kind != FOOTPRINT_GUEST || *item->name == '/')
+			continue;
+		if (guest_find_running(item->source, &footprint->guests, &n) < 0 || n == first)
+			missing = true;
+		/* The declared key is recorded, so that is_withdrawn_guest() recognizes it. */
+		for (size_t i = first; i < n; i++)
+			(void)snprintf(footprint->guests[i].key, GUEST_KEY_SIZE, "%s",
+				       item->source);
+	}
+	if (missing)
+		report("%s",
+		       "its guest was not found on this node, so its stop cannot be verified");
+	for (size_t i = 0; r >= 0 && i < n; i++)
+		r = add_guest_item(footprint, footprint->guests[i].key,
+				   footprint->guests[i].cgroup);
+	return r;
+}
+
+/* Returns whether a recorded item is a guest that the resource is no longer responsible for. */
+static bool is_withdrawn_guest(const struct query *query, const struct footprint_item *item)
+{
+	if (item->kind != FOOTPRINT_GUEST)
+		return false;
+	/* Version 0.10.0 also recorded guests that a script merely mentioned. */
+	if (!item->named)
+		return true;
+	for (char **at = query->options; *at; at++)
+		if (strncmp(*at, "guest=", 6) == 0 && strcmp(*at + 6, item->source) == 0)
+			return false;
+	return *get_option(query, "only_guests=") != '\0';
 }
 
 /* ---- items added by a start (G34) ---- */
@@ -516,8 +541,6 @@ static bool assign_new_item_to_footprint(const struct query *query, const struct
 	if (item->kind == FOOTPRINT_SESSION)
 		return *unit ? item->candidate && proc_session_may_descend_from(item->name, unit)
 			     : !item->candidate;
-	if (item->kind == FOOTPRINT_GUEST)
-		return true;
 	if (item->kind == FOOTPRINT_AUTOMOUNT ||
 	    (item->kind == FOOTPRINT_MOUNT && is_system_mount(record, item)))
 		return false;
@@ -546,7 +569,7 @@ static int compute_footprint(const struct query *query, const struct items *reco
 	int r = 0;
 
 	for_each_item (item, record)
-		if (r >= 0 && !item->baseline)
+		if (r >= 0 && !item->baseline && !is_withdrawn_guest(query, item))
 			r = items_add(ret, item);
 	if (!record->pending_since_us ||
 	    parse_u64(get_option(query, "window="), 0, UINT64_MAX, &window_us) < 0 ||
@@ -554,10 +577,8 @@ static int compute_footprint(const struct query *query, const struct items *reco
 		return r;
 	for_each_item (item, kernel) {
 		struct footprint_item copy = *item;
-		/* The start has adopted a guest that the stop certainly ends (G34a). */
-		bool adopted = item->kind == FOOTPRINT_GUEST && item->named;
 
-		if (r >= 0 && (adopted || !find_same_item(record, item)) &&
+		if (r >= 0 && !find_same_item(record, item) &&
 		    assign_new_item_to_footprint(query, record, &copy))
 			r = items_add(ret, &copy);
 	}
@@ -565,12 +586,6 @@ static int compute_footprint(const struct query *query, const struct items *reco
 }
 
 /* ---- items that remain after a stop ---- */
-
-static bool is_declared_by_other(const struct query *query, const struct footprint_item *item)
-{
-	return item->kind != FOOTPRINT_GUEST &&
-	       text_mentions_item(get_option(query, "others="), item);
-}
 
 static bool other_resource_claims_item(const struct query *query, const char *resource,
 				       const struct footprint_item *item)
@@ -599,7 +614,7 @@ static bool other_resource_claims_item(const struct query *query, const char *re
 static bool belongs_to_other_resource(const struct query *query, const struct footprint_item *item)
 {
 	_cleanup_close_ int marker_fd = run_marker_open_dir(query->run_directory);
-	bool found = is_declared_by_other(query, item);
+	bool found = text_mentions_item(get_option(query, "others="), item);
 	DIR *directory = opendir(query->run_directory);
 	const struct dirent *entry;
 
@@ -642,10 +657,9 @@ static bool recorded_item_remains(const struct query *query, const struct items 
 	bool shared = false;
 	char source[PATH_MAX];
 
-	/* No other resource can excuse a guest that this one certainly stops. */
+	/* No other resource can excuse a guest, and a guest in an unknown state has not stopped. */
 	if (item->kind == FOOTPRINT_GUEST)
-		return is_guest_running(item->source, item->name, ret) &&
-		       (item->named || !belongs_to_other_resource(query, item));
+		return check_guest(item, ret) != 0;
 	for_each_item (found, kernel) {
 		bool elsewhere = same_device && found->kind == FOOTPRINT_MOUNT &&
 				 found->id == item->id && strcmp(found->source, item->source) == 0;
@@ -748,15 +762,7 @@ static const struct footprint_item *find_declared_address(const struct query *qu
 	return NULL;
 }
 
-static bool declared_guest_runs(const struct query *query, char ret[static PROC_TEXT_SIZE])
-{
-	struct guest_claims claims = {0};
-
-	guest_claim_declared(query->options, &claims);
-	return claims.n > 0 && is_guest_running(claims.list[0].key, "-", ret);
-}
-
-/* Returns whether a mount, address, cgroup or guest that the resource declares exists (G33). */
+/* Returns whether a mount, address or cgroup that the resource declares exists (G33). */
 static bool declared_item_exists(const struct query *query, const struct items *kernel,
 				 char ret[static PROC_TEXT_SIZE])
 {
@@ -771,11 +777,11 @@ static bool declared_item_exists(const struct query *query, const struct items *
 	else if (*cgroup && proc_cgroup_is_populated(cgroup, process))
 		(void)snprintf(ret, PROC_TEXT_SIZE, "process %s is in the unit's cgroup", process);
 	else
-		return declared_guest_runs(query, ret);
+		return false;
 	return true;
 }
 
-/* ---- actions, which return 0, FOOTPRINT_PRESENT or -errno ---- */
+/* ---- actions, which return 0, an exit status or -errno ---- */
 
 static const struct footprint_item *find_item_of_kind(const struct items *items,
 						      enum footprint_kind kind)
@@ -829,15 +835,13 @@ static int update_footprint_record(const struct query *query, bool before)
 	if (r >= 0)
 		r = read_kernel_items(&kernel);
 	if (r >= 0)
-		r = read_claimed_guests(query, &kernel);
-	if (r >= 0)
 		r = compute_footprint(query, &record, &kernel, &footprint);
+	if (r >= 0)
+		r = add_declared_guests(query, &footprint);
 	if (!before && *get_option(query, "sessions="))
 		report_escaped_session(find_item_of_kind(&footprint, FOOTPRINT_SESSION));
-	if (!before && r >= 0 && !kernel.guests &&
-	    (*get_option(query, "guest=") || *get_option(query, "domain=")))
-		report("%s",
-		       "its guest was not found on this node, so its stop cannot be verified");
+	if (!before && r >= 0)
+		r = add_guest_cgroups(query, &footprint);
 	if (before) {
 		footprint.pending_since_us = clock_boottime().us;
 		for_each_item (item, &kernel) {
@@ -905,10 +909,10 @@ static int verify_resource_stopped(const struct query *query)
 						      : PROC_REMAINING_GRACE_US);
 	if (r >= 0 && record.pending_since_us)
 		r = read_kernel_items(&kernel);
-	if (r >= 0 && record.pending_since_us)
-		r = read_claimed_guests(query, &kernel);
 	if (r >= 0)
 		r = compute_footprint(query, &record, &kernel, &footprint);
+	if (r >= 0)
+		r = add_declared_guests(query, &footprint);
 	/*
 	 * Save the "stopped" flag before reading the footprints of other resources. In the opposite
 	 * order, two resources that stop at the same time could each leave the check of a shared
@@ -951,9 +955,20 @@ int footprint_find_recorded_item(char **argv, char ret[static PROC_TEXT_SIZE])
 
 static int probe_declared_items(const struct query *query)
 {
+	_cleanup_(items_free) struct items guests = {0};
 	char evidence[PROC_TEXT_SIZE];
 	int r = find_remaining_item(query, &(struct items){0}, evidence);
 
+	if (r == 0)
+		r = add_declared_guests(query, &guests);
+	for (size_t i = 0; r == 0 && i < guests.n; i++) {
+		r = check_guest(&guests.list[i], evidence);
+		/* "Running" would cause a stop, which would fail for the same reason (G22b). */
+		if (r < 0) {
+			report("%s", evidence);
+			return FOOTPRINT_ERROR;
+		}
+	}
 	if (r == FOOTPRINT_PRESENT)
 		report("reported as stopped, but %s", evidence);
 	return r;

@@ -20,10 +20,9 @@
  *   cgroup=PATH              declared: the cgroup of a unit; `verify` terminates its processes
  *   urgent=true              these processes are killed without a grace period
  *   sessions=UNIT            the resource has no reaper: `after` reports its login sessions
- *   guest=KEY                declared: a virtual machine or container (guest.h)
+ *   guest=KEY                declared: a virtual machine or container; may be repeated
  *   domain=PATH              declared: the libvirt domain that this file defines
- *   unverifiable=AGENT       the resource runs a guest that has no key
- *   stop=WORD                a word of the command that stops the resource; may be repeated
+ *   only_guests=true         a recorded guest counts only if it is still declared
  *   word=TEXT                a parameter or argument of the resource; may be repeated
  *   script=PATH              the program that starts the resource
  *   others=LINES             mount points and addresses that other resources declare

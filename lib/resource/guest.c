@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Finds running virtual machines and containers by name (G34a). An engine may be down or may answer
- * wrongly, so the evidence comes from the kernel and from files that only root can write. Another
- * user therefore cannot make a stop fail.
+ * wrongly, so only the kernel says whether a guest runs. The names come from root's files,
+ * processes and sockets, so another user cannot make a stop fail.
  */
 #include "lib/resource/guest.h"
 
@@ -10,7 +10,6 @@
 #include "lib/util/file.h"
 #include "lib/util/parse.h"
 
-#include <ctype.h>
 #include <dirent.h>
 #include <errno.h>
 #include <fnmatch.h>
@@ -18,15 +17,21 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 #include <unistd.h>
 
-#define TEXT_MAX      ((size_t)4 << 20)
-#define COMPOSE_LABEL "com.docker.compose."
+#define TEXT_MAX	 ((size_t)4 << 20)
+#define DOCKER_REPLY_MAX ((size_t)64 << 20)
+#define DOCKER_TIMEOUT_S 2
+#define COMPOSE_LABEL	 "com.docker.compose."
 
 struct search {
 	const char *key, *name; /* `name` is the part of `key` after the engine */
 	struct guest *list;
 	size_t n;
+	bool docker_runs, docker_asked;
+	json_t *containers; /* Docker's reply, or NULL */
 	int error;
 };
 
@@ -136,6 +141,26 @@ static void find_libvirt_domain(struct search *s, const char *driver, const char
 		add_named_guest(s, parse_pid(file.data), marker);
 }
 
+/* The name of a domain is the first element <name> of its definition. */
+char *guest_read_domain_key(const char *path)
+{
+	_cleanup_(text_free) struct text file = {0};
+	char *key;
+
+	if (file_load(path, TEXT_MAX, &file.data, &file.size, NULL) < 0)
+		return NULL;
+	for (const char *at = file.data; at && (at = strchr(at, '<'));) {
+		if (strncmp(at, "<name>", 6) == 0) {
+			at += 6;
+			return asprintf(&key, "libvirt/%.*s", (int)strcspn(at, "<\n"), at) < 0
+				       ? NULL
+				       : key;
+		}
+		at = strncmp(at, "<!--", 4) == 0 ? strstr(at, "-->") : at + 1;
+	}
+	return NULL;
+}
+
 static void find_registered_machine(struct search *s)
 {
 	_cleanup_(text_free) struct text file = {0};
@@ -160,36 +185,97 @@ static void find_lxc_container(struct search *s)
 
 /* ---- engines that keep one monitor process for each container ---- */
 
-static void inspect_conmon(struct search *s, pid_t, const struct text *command)
+static void for_each_process(struct search *s, void (*inspect)(struct search *, pid_t))
 {
-	_cleanup_(text_free) struct text file = {0};
-	const char *id = get_argument(command, "-c");
+	DIR *processes = opendir("/proc");
+	const struct dirent *entry;
 
+	if (!processes) {
+		s->error = -errno;
+		return;
+	}
+	while ((entry = readdir(processes)))
+		if (parse_pid(entry->d_name))
+			inspect(s, parse_pid(entry->d_name));
+	(void)closedir(processes);
+}
+
+/* Returns whether root runs `program` as this process, and not inside a container. */
+static bool is_engine_process(struct search *s, pid_t pid, const char *program)
+{
+	_cleanup_(text_free) struct text status = {0};
+	char link[32], executable[PATH_MAX] = "", pids[32];
+
+	(void)snprintf(link, sizeof link, "/proc/%d/exe", (int)pid);
+	(void)snprintf(pids, sizeof pids, "\nNSpid:\t%d\n", (int)pid);
+	return readlink(link, executable, sizeof executable - 1) > 0 &&
+	       strncmp(basename(executable), program, strlen(program)) == 0 &&
+	       load(s, &status, "/proc/%d/status", (int)pid) &&
+	       strstr(status.data, "\nUid:\t0\t0\t") && strstr(status.data, pids);
+}
+
+static void inspect_conmon(struct search *s, pid_t pid)
+{
+	_cleanup_(text_free) struct text command = {0}, file = {0};
+	const char *id;
+
+	if (!is_engine_process(s, pid, "conmon") ||
+	    !load(s, &command, "/proc/%d/cmdline", (int)pid))
+		return;
+	id = get_argument(&command, "-c");
 	/* The monitor of a `podman exec` session has the option -e. */
-	if (*id && strcmp(get_argument(command, "-n"), s->name) == 0 &&
-	    !*get_argument(command, "-e") && load(s, &file, "%s", get_argument(command, "-p")))
+	if (*id && strcmp(get_argument(&command, "-n"), s->name) == 0 &&
+	    !*get_argument(&command, "-e") && load(s, &file, "%s", get_argument(&command, "-p")))
 		add_named_guest(s, parse_pid(file.data), id);
+}
+
+static void note_docker_daemon(struct search *s, pid_t pid)
+{
+	s->docker_runs = s->docker_runs || is_engine_process(s, pid, "dockerd");
+}
+
+/* Returns the array of all containers from the Docker Engine API, or NULL. */
+static json_t *list_docker_containers(void)
+{
+	/* The reply to HTTP/1.0 is not chunked, and ends with the connection. */
+	static const char request[] = "GET /containers/json?all=true HTTP/1.0\r\n\r\n";
+	const struct sockaddr_un address = {AF_UNIX, "/run/docker.sock"};
+	const struct timeval timeout = {.tv_sec = DOCKER_TIMEOUT_S};
+	_cleanup_close_ int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	_cleanup_(text_free) struct text reply = {0};
+	json_auto_t *list = NULL;
+	const char *body;
+
+	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout) < 0 ||
+	    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout) < 0 ||
+	    connect(fd, (const struct sockaddr *)&address, sizeof address) < 0 ||
+	    send(fd, request, sizeof request - 1, MSG_NOSIGNAL) < 0 ||
+	    file_read_all(fd, DOCKER_REPLY_MAX, &reply.data, &reply.size) < 0)
+		return NULL;
+	body = strstr(reply.data, "\r\n\r\n");
+	list = body ? json_loads(body, JSON_DECODE_INT_AS_REAL, NULL) : NULL;
+	return json_is_array(list) ? json_incref(list) : NULL;
+}
+
+static void ask_docker_once(struct search *s)
+{
+	if (s->docker_asked)
+		return;
+	s->docker_asked = true;
+	/* A connection would start a stopped daemon through its socket unit. */
+	for_each_process(s, note_docker_daemon);
+	if (s->docker_runs)
+		s->containers = list_docker_containers();
+	if (!s->containers)
+		s->error = -ENOTCONN;
 }
 
 static const char *get_compose_label(const json_t *container, const char *name)
 {
-	const json_t *labels = json_object_get(json_object_get(container, "Config"), "Labels");
 	char key[64];
 
 	(void)snprintf(key, sizeof key, COMPOSE_LABEL "%s", name);
-	return json_string_value(json_object_get(labels, key)) ?: "";
-}
-
-/* Compose names a project after its directory, in lower case and without most punctuation. */
-static bool is_default_project(const char *project, const char *directory)
-{
-	for (const char *at = basename(directory);; at++, project++) {
-		while (*at && !isalnum((unsigned char)*at))
-			at++;
-		project += strspn(project, "-_");
-		if (!*at || tolower((unsigned char)*at) != *project)
-			return !*at && !*project;
-	}
+	return json_string_value(json_object_get(json_object_get(container, "Labels"), key)) ?: "";
 }
 
 /* `path` is DIRECTORY/FILE. Compose 1 resolves symbolic links in the directory. */
@@ -211,85 +297,58 @@ static bool is_of_compose_file(const json_t *container, const char *path)
 
 static bool is_wanted_container(const struct search *s, const json_t *container, struct guest *ret)
 {
-	const char *name = json_string_value(json_object_get(container, "Name")) ?: "";
-	const char *project = get_compose_label(container, "project");
+	const json_t *value;
+	size_t i;
 
-	(void)snprintf(ret->key, sizeof ret->key, "docker%s", name); /* `name` begins with "/". */
+	/* Each name begins with a slash. A name with a second slash is the alias of a link. */
+	json_array_foreach (json_object_get(container, "Names"), i, value) {
+		const char *name = json_string_value(value) ?: "";
+
+		if (strrchr(name, '/') == name)
+			(void)snprintf(ret->key, sizeof ret->key, "docker%s", name);
+	}
 	if (has_engine(s, "docker"))
 		return strcmp(ret->key, s->key) == 0;
 	/* `compose down` does not stop the containers of `compose run`. */
 	if (strcmp(get_compose_label(container, "oneoff"), "False") != 0)
 		return false;
 	if (has_engine(s, "project"))
-		return strcmp(project, s->name) == 0;
-	ret->in_other_project =
-		!is_default_project(project, get_compose_label(container, "project.working_dir"));
+		return strcmp(get_compose_label(container, "project"), s->name) == 0;
 	return is_of_compose_file(container, s->name - 1);
 }
 
-/*
- * The shim runs in the container's bundle. Docker's data directory is configurable, but the bundle
- * mounts files from the container's directory in it.
- */
-static void inspect_docker_shim(struct search *s, pid_t shim, const struct text *command)
+/* A container runs while its shim has a child. The shim itself stays until Docker removes it. */
+static void inspect_child_of_shim(struct search *s, pid_t pid)
 {
-	_cleanup_(text_free) struct text bundle = {0}, config = {0}, init = {0};
-	const char *id = get_argument(command, "-id"), *begin, *end;
-	json_auto_t *container = NULL;
-	struct guest guest = {0};
-	char suffix[96];
+	_cleanup_(text_free) struct text status = {0}, command = {0};
+	const char *parent, *id;
+	const json_t *container;
+	pid_t shim;
+	size_t i;
 
-	(void)snprintf(suffix, sizeof suffix, "/containers/%s/", id);
-	if (strncmp(get_argument(command, "-namespace"), "moby", 4) != 0 ||
-	    !load(s, &bundle, "/proc/%d/cwd/config.json", (int)shim) ||
-	    !(end = strstr(bundle.data, suffix)) ||
-	    !(begin = memrchr(bundle.data, '"', (size_t)(end - bundle.data))) ||
-	    !load(s, &config, "%.*s%sconfig.v2.json", (int)(end - begin) - 1, begin + 1, suffix))
+	if (!load(s, &status, "/proc/%d/status", (int)pid))
 		return;
-	container = json_loadb(config.data, config.size, JSON_DECODE_INT_AS_REAL, NULL);
-	if (is_wanted_container(s, container, &guest) &&
-	    load(s, &init, "/proc/%d/cwd/init.pid", (int)shim))
-		add_if_alive(s, &guest, parse_pid(init.data), id);
-}
-
-/* Returns whether root runs `program` as this process, and not inside a container. */
-static bool is_engine_process(struct search *s, pid_t pid, const char *program)
-{
-	_cleanup_(text_free) struct text status = {0};
-	char link[32], executable[PATH_MAX] = "", pids[32];
-
-	(void)snprintf(link, sizeof link, "/proc/%d/exe", (int)pid);
-	(void)snprintf(pids, sizeof pids, "\nNSpid:\t%d\n", (int)pid);
-	return readlink(link, executable, sizeof executable - 1) > 0 &&
-	       strncmp(basename(executable), program, strlen(program)) == 0 &&
-	       load(s, &status, "/proc/%d/status", (int)pid) &&
-	       strstr(status.data, "\nUid:\t0\t0\t") && strstr(status.data, pids);
-}
-
-static void inspect_processes(struct search *s, const char *program,
-			      void (*inspect)(struct search *, pid_t, const struct text *))
-{
-	DIR *processes = opendir("/proc");
-	const struct dirent *entry;
-
-	if (!processes) {
-		s->error = -errno;
+	parent = strstr(status.data, "\nPPid:\t");
+	shim = parent ? parse_pid(parent + strlen("\nPPid:\t")) : 0;
+	if (!is_engine_process(s, shim, "containerd-shim") ||
+	    !load(s, &command, "/proc/%d/cmdline", (int)shim) ||
+	    strncmp(get_argument(&command, "-namespace"), "moby", 4) != 0)
 		return;
-	}
-	while ((entry = readdir(processes))) {
-		_cleanup_(text_free) struct text command = {0};
-		pid_t pid = parse_pid(entry->d_name);
+	id = get_argument(&command, "-id");
+	ask_docker_once(s);
+	json_array_foreach (s->containers, i, container) {
+		struct guest guest = {0};
 
-		if (pid && is_engine_process(s, pid, program) &&
-		    load(s, &command, "/proc/%d/cmdline", (int)pid))
-			inspect(s, pid, &command);
+		if (strcmp(json_string_value(json_object_get(container, "Id")) ?: "", id) == 0 &&
+		    is_wanted_container(s, container, &guest))
+			add_if_alive(s, &guest, pid, id);
 	}
-	(void)closedir(processes);
 }
 
 int guest_find_running(const char *key, struct guest **list, size_t *n)
 {
-	struct search s = {key, strchr(key, '/') ? strchr(key, '/') + 1 : "", *list, *n, 0};
+	const char *slash = strchr(key, '/');
+	struct search s = {.key = key, .name = slash ? slash + 1 : "", .list = *list, .n = *n};
 
 	if (has_engine(&s, "libvirt")) {
 		find_libvirt_domain(&s, "qemu", "-name");
@@ -299,11 +358,12 @@ int guest_find_running(const char *key, struct guest **list, size_t *n)
 	} else if (has_engine(&s, "lxc")) {
 		find_lxc_container(&s);
 	} else if (has_engine(&s, "podman")) {
-		inspect_processes(&s, "conmon", inspect_conmon);
+		for_each_process(&s, inspect_conmon);
 	} else if (has_engine(&s, "docker") || has_engine(&s, "project") ||
 		   has_engine(&s, "compose")) {
-		inspect_processes(&s, "containerd-shim", inspect_docker_shim);
+		for_each_process(&s, inspect_child_of_shim);
 	}
+	json_decref(s.containers);
 	*list = s.list;
 	*n = s.n;
 	return s.error;

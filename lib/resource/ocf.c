@@ -7,7 +7,6 @@
 #include "lib/util/program.h"
 
 #include <errno.h>
-#include <fnmatch.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -254,44 +253,6 @@ static bool is_unusable_status(int status)
 	return status != OCF_NOT_RUNNING && evaluate_monitor_exit(&end) == RESOURCE_PROBE_STOPPED;
 }
 
-static bool has_prefix(const char *text, const char *prefix)
-{
-	return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
-/*
- * Declares the guest of an agent that computes the guest's name in ways that guest_claims.c cannot
- * follow. Any other agent is read like a stop script (G34a).
- */
-static void add_guest_options(const struct resource_config *resource, struct env_builder *options)
-{
-	const struct ocf_priv *priv = resource->priv;
-	const char *agent = strrchr(priv->agent, ':') + 1;
-	const char *container = ocf_get_parameter(resource, "container");
-	const char *name = container ?: ocf_get_parameter(resource, "name");
-	const char *uri = ocf_get_parameter(resource, "hypervisor") ?: "qemu:///system";
-	const char *config = ocf_get_parameter(resource, "config");
-	const char *directory = ocf_get_parameter(resource, "dirpath");
-	const char *file = ocf_get_parameter(resource, "ymlfile") ?: "docker-compose.yml";
-	char path[OCF_PATH_SIZE];
-
-	if (has_prefix(agent, "VirtualDomain") && config &&
-	    (has_prefix(uri, "qemu:///system") || has_prefix(uri, "lxc:///"))) {
-		env_add(options, "domain=%s", config);
-	} else if (has_prefix(agent, "docker-compose") && directory) {
-		env_add(options, "guest=compose%s%s%s", *file == '/' ? "" : directory,
-			*file == '/' ? "" : "/", file);
-	} else if (strcmp(agent, "docker") == 0 || strcmp(agent, "podman") == 0 ||
-		   strcmp(agent, "lxc") == 0) {
-		env_add(options, "guest=%s/%s", agent, name ?: resource->name);
-	} else if (fnmatch("@(VirtualDomain*|Xen|ManageVE|rkt|vmware)", agent, FNM_EXTMATCH) == 0) {
-		env_add(options, "unverifiable=%s", agent);
-	} else if (ocf_agent_path(priv->agent, path) >= 0) {
-		env_add(options, "stop=%s", path);
-		env_add(options, "stop=stop");
-	}
-}
-
 /*
  * Declares the mount or address that the agent creates, so that its removal can be verified after a
  * stop (G33). The agent's provider is ignored, because users keep modified copies of the standard
@@ -320,9 +281,6 @@ static void add_footprint_options(const struct resource_config *resource, const 
 	}
 	for (size_t i = 0; priv->parameters && priv->parameters[i]; i++)
 		env_add(options, "word=%s", priv->parameters[i]);
-	/* The guests of a clone run on all nodes, and outlast a demotion. */
-	if (!resource->everywhere)
-		add_guest_options(resource, options);
 }
 
 const struct resource_driver ocf_driver = {

@@ -10,6 +10,7 @@
  * For an isolated resource, "after" also checks the isolation, and "recheck" repeats that check
  * while the resource runs (K18). A finding is reported as a leak, and fails no operation (K23).
  */
+#include "include/config_guests.h"
 #include "lib/resource/env.h"
 #include "lib/resource/footprint.h"
 #include "lib/resource/run_marker.h"
@@ -63,9 +64,25 @@ static bool option_declares_footprint_item(const char *option)
 	       strncmp(option, "cgroup=", 7) == 0;
 }
 
-static bool option_declares_guest(const char *option)
+/* Returns whether the resource has a guest. */
+static bool add_guest_options(const struct resource_config *config, struct env_builder *b)
 {
-	return strncmp(option, "guest=", 6) == 0 || strncmp(option, "domain=", 7) == 0;
+	struct resource_guests guests;
+	size_t first = b->n;
+	bool found;
+
+	config_get_guests(config, &guests);
+	for (char *const *key = guests.declared; key && *key; key++)
+		if (strcmp(*key, GUESTS_NONE) != 0)
+			env_add(b, "guest=%s", *key);
+	if (*guests.agent_key)
+		env_add(b, "guest=%s", guests.agent_key);
+	if (guests.domain_file)
+		env_add(b, "domain=%s", guests.domain_file);
+	found = b->n > first;
+	if (guests.declared)
+		env_add(b, "only_guests=true");
+	return found;
 }
 
 /* Prints the mount points and addresses that `config` declares, one per line. */
@@ -169,8 +186,8 @@ static char **build_footprint_argv(struct resources *r, uint16_t index, enum ver
 		resource_get_driver(&r->ctx, resource)
 			->footprint(resource, find_driver_state(r, resource->type), &b);
 	for (size_t i = first; !b.failed && i < b.n; i++)
-		*ret_declares |=
-			option_declares_footprint_item(b.env[i]) || option_declares_guest(b.env[i]);
+		*ret_declares |= option_declares_footprint_item(b.env[i]);
+	*ret_declares |= add_guest_options(resource, &b);
 	env_add(&b, "window=%" PRIu64,
 		resource->start_timeout_us + resource->stop_timeout_us + (uint64_t)WINDOW_US);
 	add_drain_option(resource, &r->runs[index], &b);
@@ -226,8 +243,8 @@ static void evaluate_stage_result(const struct resource_config *config, struct v
 		(void)snprintf(v->text, sizeof v->text, "%s", end->text);
 	} else if (v->stage == STAGE_PROBE && !proc_succeeded(end)) {
 		v->result = RESOURCE_RESULT_UNCONFIRMED;
-		(void)snprintf(v->text, sizeof v->text,
-			       "cannot list the mounts and addresses: %.50s", end->text);
+		(void)snprintf(v->text, sizeof v->text, "cannot verify that it is stopped: %.60s",
+			       end->text);
 	} else if (v->stage == STAGE_BEFORE && v->aborted) {
 		v->result = RESOURCE_RESULT_TIMEOUT;
 		(void)snprintf(v->text, sizeof v->text,

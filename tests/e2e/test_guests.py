@@ -63,10 +63,10 @@ def stop(c, group):
     c.run('n1', f'holdfast group stop {group} --wait')
 
 
-def assert_stop_fails(c, group, guest):
+def assert_stop_fails(c, group, guest, state='is still running'):
     c.run('n1', f'holdfast group stop {group} --wait', status=1)
     message = c.events('n1', 'resource-stop-failed')[-1]['message']
-    assert f'reported success, but {guest} is still running' in message
+    assert f'reported success, but {guest} {state}' in message
 
 
 def install_engine(c, engine, packages):
@@ -119,7 +119,7 @@ def test_docker_containers(c):
         shop=agent('docker', image=IMAGE, run_opts='--network=host', monitor_cmd='/busybox true'),
         site=agent('docker-compose', dirpath='/srv/my-site'),
         cart='type = "exec"; start = [ "/bin/sh", "/root/cart", "start" ]; '
-        'stop = [ "/bin/sh", "/root/cart", "stop" ];',
+        'stop = [ "/bin/sh", "/root/cart", "stop" ]; guests = [ "docker/cart" ];',
     )
     c.write('n1', '/etc/systemd/system/box.service', '[Service]\nExecStart=docker run box\n')
     unit = '{ type = "systemd"; name = "box"; unit = "box.service"; }'
@@ -139,7 +139,7 @@ def test_docker_containers(c):
     # The new container has another cgroup. Without its socket, the engine seems to be down.
     c.run('n1', f'docker rename cart first; docker kill first; docker run {RUN.format("cart")}')
     c.run('n1', 'mv /run/docker.sock /run/hidden.sock')
-    assert_stop_fails(c, 'cart', 'docker guest cart')
+    assert_stop_fails(c, 'cart', 'docker guest cart', 'cannot be inspected')
     c.run('n1', f'mv /run/hidden.sock /run/docker.sock; docker kill old {name}')
     for group in 'cart', 'shop', 'site':
         stop(c, group)

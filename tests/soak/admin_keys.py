@@ -86,13 +86,14 @@ VALUES = {
         link_timeout = "1s"; source = true; reset_connections = false;
         routes = [ "192.0.2.0/24 via 10.0.0.254" ]; rules = [ "from 192.0.2.0/24 lookup 101" ];''',
     'resources/exec': f'''{SERVICE} start = {ECHO}; stop = {ECHO}; promote = {TRUE};
-        demote = {TRUE}; user = "nobody"; watch_processes = false; status = [ "/bin/false" ];''',
+        demote = {TRUE}; user = "nobody"; watch_processes = false; status = [ "/bin/false" ];
+        guests = "none";''',
     'resources/systemd': f'''{SERVICE} unit = "spare@b.service"; read_only_shares = true;
         local_data = true; best_effort_isolation = true;''',
     'resources/ocf': f'''{SERVICE} agent = "soak:other"; parameters = {{ name = "a" }};
         secrets = {{ word = "/etc/holdfast/bmc.secret" }}; promotable = false;
         monitor_interval = "2s"; hang_timeout = "9s"; replication_check = {TRUE};
-        check_interval = "7s"; check_timeout = "9s";''',
+        check_interval = "7s"; check_timeout = "9s"; guests = "none";''',
     'monitors': f'''name = "other"; type = "link"; comment = "a"; nodes = [ "n2" ];
         interval = "9s"; timeout = "9s"; retries = 1; rise = 2; first_wait = "1s";
         retry_on_timeout = false; recover_on_timeout = false; timing = "always";

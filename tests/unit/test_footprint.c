@@ -11,6 +11,9 @@
 
 #include <sched.h>
 #include <sys/mount.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/un.h>
 
 static char *evidence;
 
@@ -280,12 +283,14 @@ static int setup_guests(void **state)
 {
 	setup(state);
 	assert_int_equal(mount("run", "/run", "tmpfs", 0, NULL), 0);
-	shell("mkdir -p /run/libvirt/qemu && cp /bin/sh conmon");
+	shell("mkdir -p /run/libvirt/qemu && cp /bin/sh conmon && cp /bin/sh dockerd && "
+	      "cp /bin/sh containerd-shim");
 	return 0;
 }
 
-/* Runs a shell under the name `program`, with the given arguments, until the test ends. */
-static pid_t spawn_idle(uid_t user, const char *program, const char *arguments)
+/* Runs a shell under the name `program`, and waits for the first output of `script`. */
+static pid_t spawn_script(uid_t user, const char *program, const char *script,
+			  const char *arguments)
 {
 	int ready[2];
 	pid_t pid;
@@ -293,9 +298,10 @@ static pid_t spawn_idle(uid_t user, const char *program, const char *arguments)
 	assert_int_equal(pipe(ready), 0);
 	pid = must_fork();
 	if (pid == 0) {
-		if (dup2(ready[1], STDOUT_FILENO) >= 0 && setuid(user) == 0)
+		if (dup2(ready[1], STDOUT_FILENO) >= 0 && setuid(user) == 0 &&
+		    prctl(PR_SET_PDEATHSIG, SIGKILL) == 0)
 			execl("/bin/sh", "sh", "-c",
-			      format_text("exec %s -ec 'echo; kill -STOP $$' %s", program,
+			      format_text("exec %s -ec '%s; kill -STOP $$' %s", program, script,
 					  arguments),
 			      NULL);
 		_exit(1);
@@ -304,6 +310,11 @@ static pid_t spawn_idle(uid_t user, const char *program, const char *arguments)
 	close(ready[0]);
 	close(ready[1]);
 	return pid;
+}
+
+static pid_t spawn_idle(uid_t user, const char *program, const char *arguments)
+{
+	return spawn_script(user, program, "echo", arguments);
 }
 
 static pid_t start_domain(const char *name)
@@ -345,27 +356,109 @@ TEST(start_reports_a_declared_guest_that_is_missing, setup_guests, teardown)
 	assert_has(evidence, "its stop cannot be verified");
 }
 
-#define SCRIPT_OPTIONS "stop=/bin/sh", "stop=script", "stop=off"
-
-TEST(script_is_blamed_only_for_its_own_guests, setup_guests, teardown)
+TEST(only_declared_guests_count, setup_guests, teardown)
 {
-	pid_t old = start_domain("old"), adopted = start_domain("adopted"), new, unrelated;
+	pid_t adopted = start_domain("adopted"), new, unrelated;
 
-	scratch_write("script",
-		      "echo unrelated\ncase $1 in\noff) virsh destroy adopted; halt_all ;;\nesac\n"
-		      "halt_all() { virsh destroy old; virsh destroy new; }\n",
-		      0644);
-	assert_no_footprint("before", "vm", SCRIPT_OPTIONS);
+	assert_no_footprint("before", "vm", "guest=libvirt/adopted", "guest=libvirt/new");
 	new = start_domain("new");
 	unrelated = start_domain("unrelated");
-	assert_no_footprint("after", "vm", SCRIPT_OPTIONS);
-	assert_footprint_found("guest adopted is", "verify", "vm", SCRIPT_OPTIONS);
+	assert_no_footprint("after", "vm", "guest=libvirt/adopted", "guest=libvirt/new");
+	assert_footprint_found("guest adopted is", "verify", "vm");
 	kill_child(adopted);
-	assert_footprint_found("guest new is", "verify", "vm", SCRIPT_OPTIONS);
+	assert_footprint_found("guest new is", "probe", "vm", "guest=libvirt/adopted",
+			       "guest=libvirt/new");
+	assert_footprint_found("guest new is", "verify", "vm");
 	kill_child(new);
-	assert_no_footprint("verify", "vm", SCRIPT_OPTIONS);
-	kill_child(old);
+	assert_no_footprint("verify", "vm");
 	kill_child(unrelated);
+}
+
+/* Answers every request on Docker's socket with `body`, and then creates the file "asked". */
+static pid_t serve_docker_api(const char *body)
+{
+	const struct sockaddr_un address = {AF_UNIX, "/run/docker.sock"};
+	int listener = socket(AF_UNIX, SOCK_STREAM, 0), client;
+	char request[256];
+	pid_t pid;
+
+	(void)unlink(address.sun_path);
+	assert_int_equal(bind(listener, (const struct sockaddr *)&address, sizeof address), 0);
+	assert_int_equal(listen(listener, 8), 0);
+	pid = must_fork();
+	while (pid == 0 && prctl(PR_SET_PDEATHSIG, SIGKILL) == 0) {
+		client = accept(listener, NULL, NULL);
+		if (read(client, request, sizeof request) > 0 && close(creat("asked", 0600)) == 0)
+			dprintf(client, "HTTP/1.0 200 OK\r\nServer: Docker\r\n\r\n%s\n", body);
+		close(client);
+	}
+	close(listener);
+	return pid;
+}
+
+/* The container "abc" runs until kill_docker_container(), and its shim outlives it. */
+static pid_t start_docker_container(void)
+{
+	if (system("pgrep --ns $$ --nslist pid containerd-shim") == 0)
+		skip(); /* The containers of this machine would count. */
+	return spawn_script(0, "./containerd-shim", "sleep 60 2>&- & echo $! >init; echo; wait",
+			    "-namespace moby -id abc");
+}
+
+static void kill_docker_container(pid_t shim)
+{
+	shell("kill $(cat init)");
+	assert_int_equal(waitpid(shim, NULL, WUNTRACED), shim);
+}
+
+TEST(docker_names_the_running_containers, setup_guests, teardown)
+{
+	static const char *const running[] = {"guest=docker/shop-web-1", "guest=project/shop",
+					      "guest=compose/srv/shop/",
+					      "guest=compose/srv/shop/compose.yaml"};
+	static const char *const stopped[] = {"guest=docker/shop", "guest=docker/exited",
+					      "guest=project/other", "guest=compose/srv/other/",
+					      "guest=compose/srv/shop/other.yaml"};
+	pid_t shim = start_docker_container(), engine = spawn_idle(0, "./dockerd", "");
+	pid_t api = serve_docker_api(
+		"[{\"Id\": \"def\", \"Names\": [\"/exited\"], \"State\": \"running\"},"
+		"{\"Id\": \"abc\", \"Names\": [\"/a/link\", \"/shop-web-1\"], \"Labels\": {"
+		"\"com.docker.compose.oneoff\": \"False\","
+		"\"com.docker.compose.project\": \"shop\","
+		"\"com.docker.compose.project.working_dir\": \"/srv/shop\","
+		"\"com.docker.compose.project.config_files\": \"/srv/shop/compose.yaml\"}}]");
+
+	EACH (option, running)
+		assert_footprint_found("docker guest shop-web-1 is still", "probe", "r", *option);
+	EACH (option, stopped)
+		assert_no_footprint("probe", "r", *option);
+	kill_docker_container(shim);
+	assert_no_footprint("verify", "r", *running);
+	kill_child(api);
+	kill_child(engine);
+	kill_child(shim);
+}
+
+TEST(container_is_not_stopped_while_docker_is_silent, setup_guests, teardown)
+{
+	pid_t shim = start_docker_container(), api = serve_docker_api("[]"), engine;
+
+	/* A request would make systemd start the engine. */
+	assert_footprint_found("cannot be inspected", "verify", "r", "guest=docker/a");
+	assert_int_equal(access("asked", F_OK), -1);
+	engine = spawn_idle(0, "./dockerd", "");
+	assert_no_footprint("verify", "r", "guest=docker/a");
+	assert_int_equal(kill(api, SIGSTOP), 0);
+	assert_int_equal(run_footprint("probe", "r", "guest=docker/a"), FOOTPRINT_ERROR);
+	kill_child(api);
+	api = serve_docker_api("{\"message\": \"error\"}");
+	assert_footprint_found("cannot be inspected", "verify", "r", "guest=docker/a");
+	kill_child(api);
+	assert_footprint_found("cannot be inspected", "verify", "r", "guest=docker/a");
+	kill_docker_container(shim);
+	assert_no_footprint("verify", "r", "guest=docker/a");
+	kill_child(engine);
+	kill_child(shim);
 }
 
 TEST(container_of_another_user_does_not_count, setup_guests, teardown)

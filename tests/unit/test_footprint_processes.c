@@ -13,31 +13,25 @@
 #include <systemd/sd-login.h>
 
 #define UNIT	     "sessions=db.service"
-#define STOPS_GUEST  "stop=/usr/bin/virsh", "stop=destroy", "stop=web"
+#define GUEST	     "guest=libvirt/web"
 #define GUEST_CGROUP "/machine.slice/web.scope"
 
 static struct machine {
-	bool guest_runs, other_project_runs;
+	bool guest_runs;
 	int engine_error;
 	const char *session_service; /* the PAM service of the only session; NULL: no session */
 	bool untracked;		     /* No subreaper tracks the processes of the session. */
 	bool populated;		     /* Every cgroup has a process. */
 } machine;
 
-static void add_guest(struct guest **list, size_t *n, const char *key, bool in_other_project)
-{
-	*list = reallocarray(*list, *n + 1, sizeof **list);
-	assert_non_null(*list);
-	(*list)[*n] = (struct guest){.cgroup = GUEST_CGROUP, .in_other_project = in_other_project};
-	(void)snprintf((*list)[(*n)++].key, GUEST_KEY_SIZE, "%s", key);
-}
-
 FAKE(int, guest_find_running)(const char *key, struct guest **list, size_t *n)
 {
-	if (machine.other_project_runs)
-		add_guest(list, n, "docker/other", true);
-	if (machine.guest_runs)
-		add_guest(list, n, key, false);
+	if (machine.guest_runs) {
+		*list = reallocarray(*list, *n + 1, sizeof **list);
+		assert_non_null(*list);
+		(*list)[*n] = (struct guest){.cgroup = GUEST_CGROUP};
+		(void)snprintf((*list)[(*n)++].key, GUEST_KEY_SIZE, "%s", key);
+	}
 	return machine.engine_error;
 }
 
@@ -127,34 +121,43 @@ static int setup(void **state)
 
 static void start_guest(const char *resource)
 {
-	assert_succeeds("before", resource, STOPS_GUEST);
+	assert_succeeds("before", resource, GUEST);
 	machine.guest_runs = true;
-	assert_succeeds("after", resource, STOPS_GUEST);
+	assert_succeeds("after", resource, GUEST);
 }
 
 TEST(guest_that_cannot_be_inspected_is_not_stopped, setup, scratch_remove)
 {
 	assert_succeeds("probe", "vm", "guest=libvirt/web");
 	machine.engine_error = -EIO;
-	assert_remains("probe", "vm", "guest=libvirt/web");
+	/* A probe that found the guest running would cause a stop, which would fail too (G22b). */
+	assert_int_equal(run_job(ARGUMENTS("probe", "vm", GUEST)), FOOTPRINT_ERROR);
 	assert_remains("verify", "vm", "guest=libvirt/web");
+}
+
+TEST(silent_engine_fails_no_start_and_loses_no_record, setup, scratch_remove)
+{
+	machine.engine_error = -EAGAIN;
+	start_guest("vm");
+	machine.engine_error = 0;
+	assert_remains("verify", "vm", "word=none");
 }
 
 TEST(guest_that_its_engine_has_forgotten_is_not_stopped, setup, scratch_remove)
 {
 	start_guest("vm");
 	machine = (struct machine){.populated = true};
-	assert_remains("verify", "vm", STOPS_GUEST);
+	assert_remains("verify", "vm", GUEST);
 	machine.populated = false;
-	assert_succeeds("verify", "vm", STOPS_GUEST);
+	assert_succeeds("verify", "vm", GUEST);
 }
 
 TEST(guest_that_appears_after_the_start_must_stop, setup, scratch_remove)
 {
-	assert_succeeds("before", "vm", STOPS_GUEST);
-	assert_succeeds("after", "vm", STOPS_GUEST);
+	assert_succeeds("before", "vm", GUEST);
+	assert_succeeds("after", "vm", GUEST);
 	machine.guest_runs = true;
-	assert_remains("verify", "vm", STOPS_GUEST);
+	assert_remains("verify", "vm", "domain=/no/definition");
 }
 
 TEST(other_resource_does_not_excuse_a_guest, setup, scratch_remove)
@@ -163,15 +166,32 @@ TEST(other_resource_does_not_excuse_a_guest, setup, scratch_remove)
 	start_guest("other");
 	assert_int_equal(mkdir(in_scratch("held"), 0700), 0);
 	scratch_write("held/other", "", 0600);
-	assert_remains("verify", "vm", STOPS_GUEST);
+	assert_remains("verify", "vm", GUEST);
 }
 
-TEST(container_of_another_project_hides_no_guest, setup, scratch_remove)
+TEST(guest_that_is_declared_after_the_start_must_stop, setup, scratch_remove)
 {
-	machine.other_project_runs = true;
-	assert_succeeds("verify", "shop", "guest=compose/srv/shop/");
 	machine.guest_runs = true;
-	assert_remains("verify", "shop", "guest=compose/srv/shop/");
+	assert_remains("verify", "vm", GUEST, "only_guests=true");
+}
+
+TEST(corrected_declaration_replaces_the_recorded_guests, setup, scratch_remove)
+{
+	start_guest("vm");
+	machine = (struct machine){.populated = true};
+	assert_remains("verify", "vm", GUEST, "only_guests=true");
+	assert_remains("verify", "vm", "guest=libvirt/other");
+	assert_succeeds("verify", "vm", "guest=libvirt/other", "only_guests=true");
+}
+
+/* Version 0.10.0 has found "web" in the script's stop branch, and "db" elsewhere in the script. */
+TEST(guest_that_the_previous_version_has_recorded_must_stop, setup, scratch_remove)
+{
+	machine.guest_runs = true;
+	scratch_write("footprint-vm", "group\n0\n4 0 1 0 0 0 - libvirt/web\n", 0600);
+	assert_remains("verify", "vm", "word=stop");
+	scratch_write("footprint-vm", "group\n0\n4 0 0 0 0 0 - libvirt/db\n", 0600);
+	assert_succeeds("verify", "vm", "word=stop");
 }
 
 /* ---- login sessions and cgroups ---- */

@@ -2,6 +2,8 @@
 /* The resource type exec: a service that is started and stopped by configured commands. */
 #include "lib/config/resource/exec.h"
 
+#include "include/config_guests.h"
+
 /* clang-format off */
 static const struct config_key keys[] = {
 	{KEY("start", command), PRIV_AT(exec_priv, start), AUX_AT(exec_priv, user),
@@ -22,6 +24,8 @@ static const struct config_key keys[] = {
 	 .default_value = "true"},
 	RESOURCE_ISOLATE,
 	RESOURCE_VERIFY_STOP,
+	{KEY("guests", guests), PRIV_AT(exec_priv, guests),
+	 .min = 1, .max = GUESTS_MAX, .live = true},
 	RESOURCE_TIMEOUT_KEYS(MS(100), HOURS(24), "30m"),
 	{.name = NULL},
 };

@@ -9,6 +9,7 @@ struct exec_priv {
 	char **status;		  /* NULL: the resource has no probe */
 	char **promote, **demote; /* either both commands are set or neither is */
 	char *user;		  /* the account that runs the commands; NULL: root */
+	char **guests;		  /* see include/config_guests.h; NULL: not declared */
 	bool watch_processes;
 };
 

@@ -2,6 +2,8 @@
 /* The resource type ocf: a program that implements the OCF Resource Agent API 1.1. */
 #include "lib/config/resource/ocf.h"
 
+#include "include/config_guests.h"
+
 #include <errno.h>
 #include <fnmatch.h>
 #include <string.h>
@@ -99,6 +101,8 @@ static const struct config_key keys[] = {
 	 .min = 1, .max = CONFIG_ARGV_MAX},
 	RESOURCE_ISOLATE,
 	RESOURCE_VERIFY_STOP,
+	{KEY("guests", guests), PRIV_AT(ocf_priv, guests),
+	 .min = 1, .max = GUESTS_MAX, .live = true},
 	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(24), "1m"),
 	{.name = NULL},
 };

@@ -18,6 +18,7 @@ struct ocf_priv {
 	char *agent;	   /* the agent's name, such as "heartbeat:IPaddr2" */
 	char **parameters; /* the agent's parameters, each as "name=value" */
 	char **secrets;	   /* "name=file": the value is the first line of the file */
+	char **guests;	   /* see include/config_guests.h; NULL: not declared */
 	/* For a resource that is not a clone; 0: what the agent's metadata recommends. */
 	uint32_t check_interval_s, check_timeout_s;
 	/* The remaining fields apply only to clones. */

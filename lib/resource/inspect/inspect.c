@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The checks of `holdfast config check` that depend on this machine. They may block. */
+#include "include/config_guests.h"
 #include "include/ipc/disk.h"
 #include "lib/resource/disk.h"
 #include "lib/resource/inspect/disk_timeout.h"
 #include "lib/resource/env.h"
 #include "lib/resource/fip_routed.h"
-#include "lib/resource/guest.h"
 #include "lib/resource/nfs.h"
 #include "lib/resource/ocf.h"
 #include "lib/resource/systemd_internal.h"
@@ -199,67 +199,42 @@ static void inspect_nfs_server(const struct config *config, const struct resourc
 
 /* ---- guests (G34a) ---- */
 
-/* Notes the first program of a unit's ExecStart= if it leaves the work to an engine. */
-static void find_engine_client(sd_bus *bus, const char *unit, struct guest_claims *ret)
+/* Warns if the first program of the unit's ExecStart= leaves the work to an engine. */
+static void inspect_unit_program(sd_bus *bus, const struct resource_config *r,
+				 struct config_report *report)
 {
 	_cleanup_(sd_bus_message_unrefp) sd_bus_message *m = NULL;
 	_cleanup_free_ char *path = NULL;
-	const char *program;
+	const char *program, *client;
 
-	if (sd_bus_path_encode(UNIT_PREFIX, unit, &path) >= 0 &&
+	if (sd_bus_path_encode(UNIT_PREFIX, r->type->get_unit(r), &path) < 0 ||
 	    sd_bus_get_property(bus, MANAGER_NAME, path, SERVICE_INTERFACE, "ExecStart", NULL, &m,
-				"a(sasbttttuii)") >= 0 &&
-	    sd_bus_message_enter_container(m, 'a', NULL) > 0 &&
-	    sd_bus_message_enter_container(m, 'r', "sasbttttuii") > 0 &&
-	    sd_bus_message_read(m, "s", &program) > 0 && guest_is_remote_control(basename(program)))
-		(void)snprintf(ret->unverifiable, sizeof ret->unverifiable, "%s",
-			       basename(program));
+				"a(sasbttttuii)") < 0 ||
+	    sd_bus_message_enter_container(m, 'a', NULL) <= 0 ||
+	    sd_bus_message_enter_container(m, 'r', "sasbttttuii") <= 0 ||
+	    sd_bus_message_read(m, "s", &program) <= 0)
+		return;
+	client = guest_find_client(basename(program)).command;
+	/* Podman has no daemon, and its units are made to contain their containers. */
+	if (client && strcmp(client, "podman") != 0)
+		config_warn_unverifiable_guest(report, r, client);
 }
 
-static void read_guest_claims(const struct resource_config *r, const struct resource_driver *driver,
-			      struct guest_claims *ret)
-{
-	struct env_builder b = env_builder_init(NULL);
-	char **options;
-
-	driver->footprint(r, NULL, &b);
-	options = env_builder_finish(&b);
-	if (options) {
-		guest_claim_declared(options, ret);
-		guest_claim_stopped(options, r->name, ret);
-	}
-	(void)exec_env_free(options);
-}
-
-/* Warns about each resource that runs a guest which the verified stop would not find. */
-static void inspect_guests(const struct config *config, struct config_report *report)
+static void inspect_units_of_guests(const struct config *config, struct config_report *report)
 {
 	_cleanup_(sd_bus_close_unrefp) sd_bus *bus = NULL;
 	ha_time until = ha_time_add(clock_boottime(), UNIT_QUERY_US);
 
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *r = &config->resources[i];
-		struct guest_claims claims = {0};
 
-		if (!r->verify_stop || r->everywhere)
+		if (r->type != &resource_systemd || !r->verify_stop || r->everywhere)
 			continue;
-		if (r->type == &resource_exec || r->type == &resource_ocf) {
-			read_guest_claims(r, r->type == &resource_exec ? &exec_driver : &ocf_driver,
-					  &claims);
-		} else if (r->type == &resource_systemd &&
-			   !ha_time_reached(until, clock_boottime()) &&
-			   (bus || systemd_bus_open(&bus) >= 0)) {
-			(void)sd_bus_set_method_call_timeout(bus, UNIT_QUERY_US);
-			find_engine_client(bus, r->type->get_unit(r), &claims);
-		}
-		if (*claims.unverifiable)
-			config_warning(
-				report, CONFIG_RESOURCE, r,
-				"Holdfast cannot verify the stop of the container or virtual "
-				"machine that is controlled with %s. If a stop leaves it "
-				"running, it can run on two nodes. See \"Containers and "
-				"virtual machines\" in resource-agents.md",
-				claims.unverifiable);
+		if (ha_time_reached(until, clock_boottime()) ||
+		    (!bus && systemd_bus_open(&bus) < 0))
+			return;
+		(void)sd_bus_set_method_call_timeout(bus, UNIT_QUERY_US);
+		inspect_unit_program(bus, r, report);
 	}
 }
 
@@ -341,7 +316,8 @@ void resource_check_on_machine(const struct config *config, struct config_report
 	fip_routed_check_on_machine(config, report);
 	inspect_disks(config, report);
 	inspect_connections(config, report);
-	inspect_guests(config, report);
+	config_check_undeclared_guests(config, report);
+	inspect_units_of_guests(config, report);
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		if (config->resources[i].type == &resource_nfs)
 			inspect_nfs_server(config, &config->resources[i], report);
