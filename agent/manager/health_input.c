@@ -5,6 +5,7 @@
  */
 #include "agent/manager/request.h"
 
+#include "include/config_guests.h"
 #include "include/fence_agents.h"
 #include "include/resource_type.h"
 #include "lib/status/command.h"
@@ -319,6 +320,14 @@ static node_mask find_possible_disk_writers(const struct request_context *req, u
 	return found;
 }
 
+static bool needs_guest_declaration(const struct request_context *req, uint16_t resource)
+{
+	struct resource_guests guests;
+
+	config_get_guests(&req->config->resources[resource], &guests);
+	return guests.client.engine || req->shm->script_needs_guests[resource];
+}
+
 /*
  * Adds the state of each resource to the health input of its group. This includes resources that an
  * administrator has stopped individually (G12). Only one stopped resource is named per group, and a
@@ -361,6 +370,8 @@ static void collect_resource_health(const struct request_context *req)
 			if (resource->type && resource->type->describe)
 				resource->type->describe(config, resource, group->failed_service);
 		}
+		if (!group->undeclared_guest && needs_guest_declaration(req, i))
+			group->undeclared_guest = resource->name;
 		if (req->shm->blind_monitors[i])
 			group->blind_monitor = resource->name;
 		if (!(group->desired.stopped[bit / 8] & 1U << bit % 8))

@@ -289,6 +289,8 @@ struct status_shm {
 	ha_time check_passed_at[RESOURCES_MAX];
 	/* The resource's monitor reported "running" even after a successful stop (G22a). */
 	bool blind_monitors[RESOURCES_MAX];
+	/* The resource's stop script mentions the client of an engine (G34b). */
+	bool script_needs_guests[RESOURCES_MAX];
 	int64_t database_behind[VOLUMES_MAX]; /* replication lag in bytes; -1: unknown */
 	struct prereq_message prereq_messages[PREREQ_MESSAGES_MAX];
 	struct standby_difference differences[STANDBY_DIFFERENCES_MAX];

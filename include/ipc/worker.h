@@ -84,12 +84,16 @@ _must_check_ int worker_parse_applied_marker(const char *text, struct config_app
  *
  * The kind "owner" ADDRESS INTERFACE probes a floating IP that the peer holds (A26).
  *
+ * The kind "script" PATH, with NEED_GUESTS, has a reply if the script mentions the client of an
+ * engine whose guests Holdfast can verify (G34b).
+ *
  * Only a missing NEED_REQUIRED keeps a group off this node. The others are warnings (G16a).
  */
 enum prereq_need {
 	NEED_REQUIRED = 'r',
 	NEED_OPTIONAL = 'o', /* The group can start without the item. */
 	NEED_PROVIDED = 'p', /* A service that starts earlier may create the item. */
+	NEED_GUESTS = 'g',   /* The resource needs the key `guests`; its start is not affected. */
 };
 
 #endif

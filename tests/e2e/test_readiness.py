@@ -64,6 +64,54 @@ def test_program_that_an_earlier_resource_creates(use_cluster):
     wait_healthy(c)
 
 
+def test_undeclared_guest_is_a_problem_until_it_is_declared(use_cluster):
+    """G34b. The key can be added while the resources run."""
+    c = use_cluster(Cluster())
+    Path(c.dir, 'stop').write_text('exit; docker stop cart\n')
+    Path(c.dir, 'plain').write_text('# no docker\n')
+
+    def configure(**keys):
+        stops = {
+            'script': f'"{c.dir}/stop"',
+            'inline': '"-c", "exit; virsh destroy vm"',
+            'plain': f'"{c.dir}/plain"',
+            'unsupported': '"-c", "exit; incus stop a"',
+        }
+        c.groups = group(
+            *(
+                program(name, '/bin/true', keys.get(name, '')).replace(
+                    'stop = [ "/bin/true" ]', f'stop = [ "/bin/sh", {stop} ]'
+                )
+                for name, stop in stops.items()
+            )
+        )
+
+    def apply():
+        Path(c.dir, 'next').write_text(c.config_text('n1'))
+        c.cli('n1', 'config', 'apply', f'{c.dir}/next', '--yes')
+
+    def wait_for_problem(resource):
+        def is_expected(node):
+            problems = c.status(node)['verdict']['problems']
+            found = [p['message'].split()[1] for p in problems if p['code'] == 'guest-undeclared']
+            return found == [resource] * bool(resource)
+
+        c.wait(f'the problem of {resource}', lambda: is_expected('n1') and is_expected('n2'))
+
+    configure()
+    c.up().wait_members('n3', c.names)
+    c.wait_group('n3', 'g', current=['n1'])
+    wait_for_problem('script')
+    configure(script='guests = "libvirt/cart";')
+    apply()
+    wait_for_problem('inline')
+    configure(script='guests = "libvirt/cart";', inline='guests = "none";')
+    apply()
+    wait_for_problem(None)
+    wait_healthy(c)
+    assert not c.events('n1', 'resource-offline')
+
+
 def test_settings_of_a_unit_are_checked(use_cluster):
     c = use_cluster(Services()).up().create(unit('app.service'))
     for settings, reason, text in (

@@ -568,6 +568,7 @@ void prereq_reset_for_reload(struct prereqs *prereqs)
 	conflicts_reload(&prereqs->conflicts);
 	path_monitor_reload(&prereqs->storage);
 	memset(prereqs->scan.text, 0, sizeof prereqs->scan.text);
+	memset(prereqs->scan.script_needs_guests, 0, sizeof prereqs->scan.script_needs_guests);
 	prereqs->scan.has_result = false;
 	prereqs->scan.scan_at = HA_TIME_ZERO;
 }

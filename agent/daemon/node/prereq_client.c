@@ -6,6 +6,7 @@
 #include "agent/daemon/node/prereq_client.h"
 
 #include "agent/daemon/worker_client.h"
+#include "include/config_guests.h"
 #include "include/config_key.h"
 #include "include/resource_type.h"
 #include "include/config_mounts.h"
@@ -123,6 +124,15 @@ static void print_ipv6_need(const struct prereq_scan *scan, uint16_t i, FILE *ou
 		(void)fprintf(out, "%u %c ipv6 %s\n", i, classify_need(ctx, i), interface);
 }
 
+static void print_stop_script(const struct config *config, uint16_t i, FILE *out)
+{
+	struct resource_guests guests;
+
+	config_get_guests(&config->resources[i], &guests);
+	if (*guests.script && !strchr(guests.script, '\n'))
+		(void)fprintf(out, "%u %c script %s\n", i, NEED_GUESTS, guests.script);
+}
+
 static void print_resource_lines(struct prereq_scan *scan, uint16_t i, FILE *out)
 {
 	const struct config *config = scan->ctx->config;
@@ -132,6 +142,7 @@ static void print_resource_lines(struct prereq_scan *scan, uint16_t i, FILE *out
 
 	if (!memchr(group->nodes, scan->ctx->self, group->n_nodes))
 		return;
+	print_stop_script(config, i, out);
 	scan->space_checked[i] =
 		mounted &&
 		core_get_resource_state(scan->ctx->core, i, scan->ctx->self) == RESOURCE_ONLINE;
@@ -225,6 +236,10 @@ static void parse_scan_reply_line(struct prereq_scan *scan, char *line)
 
 	if (!rest || parse_u64(number, 0, scan->ctx->config->n_resources - 1U, &i) < 0)
 		return;
+	if (*need == NEED_GUESTS) {
+		scan->script_needs_guests[i] = true;
+		return;
+	}
 	if (scan->probed[i] && !is_served_by_peer(scan, (uint16_t)i))
 		return;
 	if (scan->text[i][0] && (!scan->is_warning[i] || *need != NEED_REQUIRED))
@@ -273,6 +288,7 @@ static void on_scan_reply(void *userdata, bool ok, const char *reply, size_t n)
 	}
 	scan->failures = 0;
 	memset(scan->text, 0, sizeof scan->text);
+	memset(scan->script_needs_guests, 0, sizeof scan->script_needs_guests);
 	if (*text)
 		scan->scan_at = ha_time_add(clock_boottime(), RESCAN_INTERVAL_US);
 	while ((line = strsep(&rest, "\n")))

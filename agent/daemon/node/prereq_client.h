@@ -20,7 +20,8 @@ struct prereq_scan {
 	char text[RESOURCES_MAX][EVENT_TEXT_SIZE]; /* per resource: what is missing; "": nothing */
 	/* per resource: `text` does not prove that a start would fail */
 	bool is_warning[RESOURCES_MAX];
-	unsigned int failures; /* consecutive scans without a result */
+	bool script_needs_guests[RESOURCES_MAX]; /* per resource: see NEED_GUESTS */
+	unsigned int failures;			 /* consecutive scans without a result */
 	/*
 	 * per resource: true if the resource is running, so the scan checks free space instead of
 	 * prerequisites

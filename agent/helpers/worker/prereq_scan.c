@@ -4,6 +4,7 @@
  * units and free space. These checks may block.
  */
 #include "agent/helpers/worker/worker.h"
+#include "include/config_guests.h"
 #include "include/config_mounts.h"
 #include "lib/util/file.h"
 #include "lib/util/local_path.h"
@@ -374,6 +375,8 @@ static void check_item(struct scan *s, const char *kind, char *argument)
 		check_owner_answers(s, argument);
 	else if (strcmp(kind, "unit") == 0)
 		check_unit(s, argument);
+	else if (strcmp(kind, "script") == 0 && guest_find_client_in_script(argument).engine)
+		report_item(s, argument, "may control a guest");
 }
 
 void prereq_scan_run(const char *request, FILE *reply)

@@ -877,6 +877,16 @@ static void check_always_running_agent(const struct health_group *g, struct heal
 			      g->blind_monitor);
 }
 
+static void check_undeclared_guest(const struct health_group *g, struct health_report *report)
+{
+	if (g->undeclared_guest)
+		health_add(report, PROBLEM_GUEST_UNDECLARED, g->name,
+			   "resource %s may control a container or virtual machine whose stop is "
+			   "not verified\nWhen all nodes are upgraded, set its key guests as "
+			   "proposed by: holdfast config check",
+			   g->undeclared_guest);
+}
+
 /* Reports the unmet prerequisites of the group on each member (G16). */
 static void check_unmet_prerequisites(const struct health_input *input,
 				      const struct health_group *g, struct health_report *report)
@@ -993,6 +1003,7 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 		check_stopped_resources(input, &input->groups[g], ret);
 		check_unmet_prerequisites(input, &input->groups[g], ret);
 		check_always_running_agent(&input->groups[g], ret);
+		check_undeclared_guest(&input->groups[g], ret);
 	}
 	health_check_storage(input, ret);
 	health_check_fencing(input, ret);

@@ -173,6 +173,7 @@ struct health_group {
 	char failed_service[HEALTH_TEXT_SIZE];
 	bool failed_has_journal;   /* That resource runs programs whose output is in the journal. */
 	const char *blind_monitor; /* A resource whose monitor always reports "running", or NULL. */
+	const char *undeclared_guest; /* A resource that needs the key `guests` (G34b), or NULL. */
 	/* Name of a resource of the running group that a command has stopped, or "". */
 	char stopped[NAME_SIZE];
 	uint16_t n_stopped;   /* Number of resources that a command has stopped. */
