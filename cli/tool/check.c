@@ -3,6 +3,7 @@
 #include "cli/tool/tools.h"
 
 #include "include/config.h"
+#include "include/config_guests.h"
 #include "include/config_key.h"
 #include "include/config_tiebreakers.h"
 #include "include/disk_audit.h"
@@ -173,7 +174,9 @@ static int load_without_host_checks(const char *path, struct config **ret,
 int config_check_main(int argc, char **argv)
 {
 	const char *path = argc > 1 ? argv[1] : NULL, *how = argc > 2 ? argv[2] : "";
-	bool file_only = strcmp(how, "--file") == 0;
+	/* The importer also wants the guests, for which only the stop scripts are read. */
+	bool guests = strcmp(how, "--file-and-guests") == 0;
+	bool file_only = guests || strcmp(how, "--file") == 0;
 	bool print = strcmp(how, "--print") == 0, json = file_only || strcmp(how, "--json") == 0;
 	_cleanup_free_ char *text = NULL;
 	struct config_report report;
@@ -184,6 +187,8 @@ int config_check_main(int argc, char **argv)
 		return EX_USAGE;
 	loaded = file_only ? load_without_host_checks(path, &config, &report)
 			   : config_load_with_text(path, &config, &report, &text);
+	if (config && guests)
+		config_check_undeclared_guests(config, &report);
 	if (config && !file_only) {
 		config_ping_arbiters(config, false, &report);
 		config_check_interfaces(config, &report);

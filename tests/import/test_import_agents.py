@@ -108,6 +108,21 @@ def test_fence_agent_faults_are_reported(tmp_path):
         assert part in notes
 
 
+def test_declaration_of_guests_is_proposed(tmp_path):
+    (tmp_path / 'cart').write_text('#!/bin/sh\npodman $1 cart\n')
+    (tmp_path / 'plain').write_text('#!/bin/sh\n')
+    scripts = ''.join(
+        f'<primitive id="{name}" class="lsb" type="{tmp_path}/{name}"/>'
+        for name in ('cart', 'plain')
+    )
+    (tmp_path / 'cib.xml').write_text(cib(scripts + primitive('shop', 'podman', image='shop')))
+    report = subprocess.run(
+        [f'{BIN}/holdfast-import', '--json', tmp_path / 'cib.xml'], capture_output=True, check=False
+    )
+    (note,) = [note for note in json.loads(report.stdout)['list'] if 'guests = ' in note['text']]
+    assert note['path'].endswith('cart') and 'guests = [ "podman/NAME" ]' in note['text']
+
+
 def test_known_faults(tmp_path):
     """The importer, `config check` and the manual describe the same known bugs of resource agents.
     """

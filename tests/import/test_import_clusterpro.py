@@ -43,6 +43,17 @@ def test_result_is_accepted(name):
     assert not errors and 'accept_split_brain_risk' not in text, f'{name}: it is refused: {errors}'
 
 
+def test_declaration_of_guests_is_proposed():
+    data, count = re.subn(
+        rb'<path>[^<]*stop[^<]*', b'<path>/usr/bin/docker stop cart', read('two-servers.conf')
+    )
+    notes = ImportReport()
+    source = clusterpro.Clusterpro('clp.conf', clptree.parse_clp_conf(data), notes)
+    repair.validate_and_repair(f'{BIN}/holdfast-tool', source, source.convert())
+    found, words = notes.sorted()
+    assert count and any('guests = [ "docker/cart" ]' in words(note) for note in found)
+
+
 def test_no_element_is_dropped_silently():
     """Inserts an unknown element after each start tag, and expects a note for every one."""
     text = read('two-servers.conf').decode()

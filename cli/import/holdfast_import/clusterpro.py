@@ -134,6 +134,9 @@ class Clusterpro:
     def report_not_imported(self, settings, text):
         self.report_dropped(settings.at or self.root, '', text)
 
+    def report_to_check(self, settings, text):
+        self.add_report_entry(settings.at or self.root, '', text)
+
     def report_unused_settings(self, node):
         for child in node.children:
             self.report_unused_settings(child)

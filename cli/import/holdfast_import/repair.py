@@ -37,14 +37,14 @@ START_ORDER_KEYS = ('start_after', 'start_after_same_node', 'start_wait', 'start
 
 
 def run_config_check(tool, text):
-    """Runs `config check` on the configuration text, without checks of the local machine. Returns
-    the parsed result, or None if the tool cannot be run."""
+    """Runs `config check` on the configuration text, and reads only the stop scripts of the local
+    machine. Returns the parsed result, or None if the tool cannot be run."""
     try:
         with tempfile.TemporaryFile() as file:
             file.write(text.encode('utf-8', 'replace'))
             file.flush()
             done = subprocess.run(
-                [tool, 'check', f'/proc/self/fd/{file.fileno()}', '--file'],
+                [tool, 'check', f'/proc/self/fd/{file.fileno()}', '--file-and-guests'],
                 pass_fds=[file.fileno()],
                 stdin=subprocess.DEVNULL,
                 capture_output=True,
@@ -195,10 +195,12 @@ class Repair:
         return True
 
 
-def report_known_agent_faults(source, writer, problems):
-    """Copies the warnings of `config check` about known faults of agents to the report."""
+def report_agent_warnings(source, writer, problems):
+    """Copies the warnings of `config check` about faults of agents and guests to the report."""
     for line, _, text in problems:
-        fault = re.search(r'(known fault of agent|with missing_as_off,) .*', text)
+        fault = re.search(
+            r'(known fault of agent|with missing_as_off,|Holdfast cannot verify) .*', text
+        )
         if fault and 0 < line <= len(writer.places):
             source.report_to_check(writer.places[line - 1][0], fault.group())
 
@@ -221,5 +223,5 @@ def validate_and_repair(tool, source, config):
                 repaired |= repair.repair_setting(place, text)
         if not repaired:
             break
-    report_known_agent_faults(source, writer, problems or [])
+    report_agent_warnings(source, writer, problems or [])
     return writer, problems
