@@ -202,15 +202,17 @@ struct guard {
 	char text[2 * PATH_MAX + 128];
 };
 
-static void make_guard(const char *unit, const char *volume, const char *directory,
-		       struct guard *ret)
+static struct guard make_guard(const char *unit, const char *volume, const char *directory)
 {
-	char *at = ret->text;
+	struct guard guard = {0};
+	char *at = guard.text;
 
 	if (strchr(unit, '/'))
 		step_fail("invalid unit");
-	(void)snprintf(ret->directory, sizeof ret->directory, "/etc/systemd/system/%.255s.d", unit);
-	(void)snprintf(ret->path, sizeof ret->path, "%s/holdfast-%s.conf", ret->directory, volume);
+	(void)snprintf(guard.directory, sizeof guard.directory, "/etc/systemd/system/%.255s.d",
+		       unit);
+	(void)snprintf(guard.path, sizeof guard.path, "%s/holdfast-%s.conf", guard.directory,
+		       volume);
 	at += sprintf(at,
 		      "# Written by Holdfast. The data of this unit are on volume %s.\n"
 		      "[Unit]\nConditionPathIsMountPoint=",
@@ -218,16 +220,15 @@ static void make_guard(const char *unit, const char *volume, const char *directo
 	for (const char *c = directory; *c && c < directory + PATH_MAX; *at++ = *c++)
 		if (*c == '%')
 			*at++ = '%';
-	*at++ = '\n';
-	*at = '\0';
+	*at = '\n';
+	return guard;
 }
 
 static json_t *add_guard(const char *unit, const char *volume, const char *directory)
 {
-	struct guard guard;
+	const struct guard guard = make_guard(unit, volume, directory);
 	int r;
 
-	make_guard(unit, volume, directory, &guard);
 	(void)mkdir(guard.directory, 0755);
 	r = file_write_atomic(guard.path, guard.text, strlen(guard.text), NULL);
 	if (r < 0 || chmod(guard.path, 0644) < 0)
@@ -240,11 +241,10 @@ static json_t *add_guard(const char *unit, const char *volume, const char *direc
 static json_t *find_guard(const char *unit, const char *volume, const char *directory)
 {
 	_cleanup_free_ char *text = NULL;
-	struct guard guard;
+	const struct guard guard = make_guard(unit, volume, directory);
 	size_t n;
 	bool found;
 
-	make_guard(unit, volume, directory, &guard);
 	found = file_load(guard.path, sizeof guard.text, &text, &n, NULL) >= 0 &&
 		strcmp(text, guard.text) == 0;
 	return json_pack("{s:b, s:s}", "found", found, "path", guard.path);
