@@ -19,7 +19,7 @@
 static struct node {
 	/* The owner's replies to the first call, to the second page and to a look-up, or NULL. */
 	const char *description, *second_page, *look_up;
-	const char *times; /* the owner's reply to "read-times", or NULL */
+	const char *times; /* the owner's reply to "describe-times", or NULL */
 	const char *mount; /* of the standby's file, or NULL */
 	bool too_many_files;
 	const char *command; /* ExecStart= */
@@ -143,7 +143,7 @@ FAKE(int, varlink_client_call)
 			     : json_object_get(input, "offset") ? node.second_page
 								: node.description;
 
-	if (field_equals(parameters, "step", "read-times"))
+	if (field_equals(parameters, "step", "describe-times"))
 		output = node.times;
 	*ret = output ? json_pack("{s:o}", "output", parse_json(output)) : NULL;
 	return output ? 0 : -ETIMEDOUT;

@@ -88,7 +88,7 @@ static void mark_batch(const struct standby *s, const json_t *batch)
 	json_array_foreach (batch, i, finding) {
 		(void)json_array_append(paths, json_object_get(finding, "path"));
 	}
-	reply = owner_run_step(s, "read-times", json_pack("{s:o}", "paths", paths));
+	reply = owner_run_step(s, "describe-times", json_pack("{s:o}", "paths", paths));
 	offset_us = field_get_int(reply, "now_wall_us") - (json_int_t)clock_wall_us();
 	if (llabs(offset_us) < CLOCK_OFFSET_MIN_US)
 		offset_us = 0;

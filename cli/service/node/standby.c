@@ -528,7 +528,7 @@ static const struct {
 	{"accept-findings", accept_findings, true},
 	{"describe", owner_describe, false},
 	{"read-file", sync_read_file, false},
-	{"read-times", newer_read_times, false},
+	{"describe-times", newer_read_times, false},
 };
 
 static size_t find_step(const char *name)
