@@ -130,10 +130,11 @@ static const json_t *run_replica_step(const struct service *s, const char *node,
 				      const char *step, const json_t *replica)
 {
 	return service_run_step(s, node, unit, step,
-				json_pack("{s:s, s:s, s:I}", "volume",
+				json_pack("{s:s, s:s, s:I, s:b}", "volume",
 					  field_get_string(replica, "volume"), "directory",
 					  field_get_string(replica, "directory"), "since",
-					  field_get_int(replica, "since")));
+					  field_get_int(replica, "since"), "copied",
+					  field_get_bool(replica, "copied")));
 }
 
 /* The first pass notes "since" in `replica`, which makes the next pass the last one. */
@@ -160,6 +161,8 @@ static bool copy_directory(struct service *s, json_t *replica)
 		show_progress(s, what, (int)field_get_int(state, "percent") % 100, &shown);
 		state = run_replica_step(s, node, s->unit, "describe-copy", replica);
 	}
+	if (last && field_get_bool(state, "done"))
+		(void)json_object_set_new(replica, "copied", json_true());
 	(void)run_replica_step(s, node, s->unit, "end-copy", replica);
 	if (!field_get_bool(state, "done"))
 		return !s->interrupted &&

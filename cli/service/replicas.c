@@ -142,6 +142,7 @@ static bool is_confirmed_by_guard(const struct service *s, const json_t *notes)
 {
 	const char *volume = field_get_string(notes, "volume");
 	const char *directory = field_get_string(notes, "directory");
+	bool complete = field_get_bool(notes, "complete"), found = false;
 	const json_t *guard = NULL;
 
 	for (size_t i = 0; i < 2; i++) {
@@ -153,16 +154,21 @@ static bool is_confirmed_by_guard(const struct service *s, const json_t *notes)
 			       "cannot verify the notes of volume %s on %s. Both nodes must run "
 			       "and have this version of Holdfast",
 			       volume, s->replica_nodes[i]);
-		if (field_get_bool(guard, "found"))
-			return true;
+		if (complete && json_object_get(guard, "unfinished"))
+			refuse(s,
+			       "the notes of volume %s say that it is complete, but the file %s "
+			       "on %s says that it is not. Delete the volume to begin again, or "
+			       "that file if you know that the last pass has succeeded",
+			       volume, field_get_string(guard, "unfinished"), s->replica_nodes[i]);
+		found |= field_get_bool(guard, "found");
 	}
-	if (field_get_bool(notes, "complete"))
+	if (complete && !found)
 		refuse(s,
 		       "the notes of volume %s say that it has the data of %.200s, but neither "
 		       "node has the file %s for that directory. Restore the file if you have "
 		       "removed it. Otherwise clear the notes, or delete the volume",
 		       volume, directory, field_get_string(guard, "path"));
-	return false;
+	return found;
 }
 
 /* Adds the directories of an earlier run. Returns whether the service uses volumes already. */

@@ -32,7 +32,7 @@ struct service {
 
 	/*
 	 * The directories of --replicate, or NULL. Each is {"directory", "volume", "bytes",
-	 * "exists", "complete", "since", "contents"}. The last has an entry for each node.
+	 * "exists", "complete", "since", "copied", "contents"}. "contents" is by node.
 	 */
 	json_t *replicas;
 	const char *replica_nodes[2];

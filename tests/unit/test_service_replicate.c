@@ -412,7 +412,7 @@ static void expect_undone(const char *message)
 {
 	assert_has(replicate(CLI_FAILED), message);
 	assert_true(exists("n1/data/table") && !exists("n1/data" ORIGINAL_SUFFIX));
-	assert_false(exists("n1/" GUARD) || exists("n2/" GUARD));
+	assert_false(exists("n1/units/" UNIT ".d") || exists("n2/units/" UNIT ".d"));
 	assert_true(w->running);
 	assert_string_equal(w->notes, "");
 }
@@ -516,7 +516,7 @@ TEST(directories_that_were_exchanged_in_the_first_pass_are_copied_again, setup, 
 	static const char exchange[] = "mv own away; mv other own; mv away other";
 
 	shell_in_scratch("cd n1/data; mkdir -p own/sub other/sub; echo public >own/sub/file; "
-			 "echo secret >other/sub/file; touch -r other/sub/file own/sub/file");
+			 "echo secret >other/sub/file; touch -d @0 */sub/file; chown nobody .");
 	/* The last pass would otherwise copy the files again because they are new. */
 	(void)sleep(4);
 	w->disturbed_pass = 1;
@@ -588,6 +588,8 @@ static void expect_only_the_volume_to_count(void)
 
 TEST(complete_volume_is_neither_deleted_nor_copied_again, setup, teardown)
 {
+	w->failing_step = "n1 set-aside";
+	expect_only_the_volume_to_count();
 	w->failing_step = "n2 set-aside";
 	expect_only_the_volume_to_count();
 	w->failing_step = NULL;
@@ -649,6 +651,18 @@ TEST(notes_cannot_redirect_an_interrupted_command, setup, teardown)
 	w->running = true;
 	forge_notes("/run/srv/other", true);
 	expect_notes_to_be_refused("neither node has");
+}
+
+TEST(notes_cannot_complete_a_copy_whose_last_pass_has_failed, setup, teardown)
+{
+	w->copy_is_terminated = true;
+	w->failing_step = "n1 undo-copy";
+	(void)replicate(CLI_FAILED);
+	assert_true(exists("n1/" GUARD));
+	w->failing_step = NULL;
+	forge_notes(DIRECTORY, true);
+	assert_has(replicate(CLI_FAILED), "says that it is not");
+	assert_true(exists("n1/data/table"));
 }
 
 TEST(repetition_finds_the_directory_of_a_complete_volume, setup, teardown)

@@ -200,6 +200,8 @@ struct guard {
 	char directory[PATH_MAX]; /* of the unit's drop-in files */
 	char path[PATH_MAX + NAME_SIZE + 16];
 	char text[2 * PATH_MAX + 128];
+	/* This file exists on the source node from the first pass until the last has succeeded. */
+	char unfinished_path[PATH_MAX + NAME_SIZE + 32];
 };
 
 static struct guard make_guard(const char *unit, const char *volume, const char *directory)
@@ -213,6 +215,8 @@ static struct guard make_guard(const char *unit, const char *volume, const char 
 		       unit);
 	(void)snprintf(guard.path, sizeof guard.path, "%s/holdfast-%s.conf", guard.directory,
 		       volume);
+	(void)snprintf(guard.unfinished_path, sizeof guard.unfinished_path,
+		       "%s/holdfast-%s.unfinished", guard.directory, volume);
 	at += sprintf(at,
 		      "# Written by Holdfast. The data of this unit are on volume %s.\n"
 		      "[Unit]\nConditionPathIsMountPoint=",
@@ -247,7 +251,27 @@ static json_t *find_guard(const char *unit, const char *volume, const char *dire
 
 	found = file_load(guard.path, sizeof guard.text, &text, &n, NULL) >= 0 &&
 		strcmp(text, guard.text) == 0;
-	return json_pack("{s:b, s:s}", "found", found, "path", guard.path);
+	return json_pack("{s:b, s:s, s:s*}", "found", found, "path", guard.path, "unfinished",
+			 access(guard.unfinished_path, F_OK) == 0 ? guard.unfinished_path : NULL);
+}
+
+/* The notes of the volume say the same, but operators can change those. */
+static void record_unfinished_copy(const char *unit, const char *volume)
+{
+	const struct guard guard = make_guard(unit, volume, "");
+	int r;
+
+	(void)mkdir(guard.directory, 0755);
+	r = file_write_atomic(guard.unfinished_path, "", 0, NULL);
+	if (r < 0)
+		step_fail("cannot write %s: %s", guard.unfinished_path, strerror(-r));
+}
+
+static void record_finished_copy(const char *unit, const char *volume)
+{
+	const struct guard guard = make_guard(unit, volume, "");
+
+	(void)unlink(guard.unfinished_path);
 }
 
 static void remove_guards(const char *volume)
@@ -255,8 +279,9 @@ static void remove_guards(const char *volume)
 	_cleanup_(globfree) glob_t found = {0};
 	char pattern[NAME_SIZE + 64];
 
-	(void)snprintf(pattern, sizeof pattern, "/etc/systemd/system/*.d/holdfast-%s.conf", volume);
-	(void)glob(pattern, 0, NULL, &found);
+	(void)snprintf(pattern, sizeof pattern,
+		       "/etc/systemd/system/*.d/holdfast-%s.{conf,unfinished}", volume);
+	(void)glob(pattern, GLOB_BRACE, NULL, &found);
 	for (size_t i = 0; i < found.gl_pathc; i++) {
 		if (unlink(found.gl_pathv[i]) < 0)
 			step_fail("cannot delete %s: %s", found.gl_pathv[i], strerror(errno));
@@ -431,26 +456,29 @@ static void await_next_change_time(void)
 }
 
 /*
- * A rename changes the times of a directory and of its parent, but not those of its contents. The
- * first pass may then have read another directory under this name.
+ * A rename changes the times of a directory and of its parent, but not those of its contents. An
+ * account may thus have made the first pass read another directory under this name.
  */
 static bool may_have_been_renamed(const FTSENT *e, time_t since)
 {
-	for (; e->fts_level > FTS_ROOTLEVEL; e = e->fts_parent)
-		if (e->fts_statp->st_ctime >= since && e->fts_parent->fts_statp->st_ctime >= since)
+	for (; e->fts_level > FTS_ROOTLEVEL; e = e->fts_parent) {
+		const struct stat *parent = e->fts_parent->fts_statp;
+
+		if (e->fts_statp->st_ctime >= since && parent->st_ctime >= since &&
+		    place_add_writers(ROOT_ONLY, parent) != ROOT_ONLY)
 			return true;
+	}
 	return false;
 }
 
 /*
- * A file can change and keep its size and time, so rsync must copy each file again that has changed
- * since the first pass began. Another program that still writes would lose its later writes.
+ * A file can change and keep its size and time, so this removes the copy of each file that has
+ * changed since the first pass began. Another program that still writes would lose data.
  */
 static void prepare_last_pass(const char *directory, time_t since)
 {
 	FTS *tree = open_source(directory);
 	_cleanup_close_ int target = open(TARGET, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	const struct timespec never[2] = {{0}};
 	const FTSENT *e;
 
 	(void)signal(SIGIO, SIG_IGN); /* which announces the end of a lease */
@@ -466,8 +494,8 @@ static void prepare_last_pass(const char *directory, time_t since)
 			     directory, name);
 		if (e->fts_statp->st_ctime < since && !may_have_been_renamed(e->fts_parent, since))
 			continue;
-		if (utimensat(target, name, never, AT_SYMLINK_NOFOLLOW) < 0 && errno != ENOENT &&
-		    errno != ENOTDIR && errno != ELOOP)
+		if (unlinkat(target, name, 0) < 0 && errno != ENOENT && errno != ENOTDIR &&
+		    errno != ELOOP && errno != EISDIR)
 			err(EXIT_FAILURE, "cannot compare %s with its copy", directory);
 	}
 	(void)fts_close(tree);
@@ -574,6 +602,9 @@ json_t *migrate_run_step(const char *unit, const char *step, const json_t *input
 				      *step == 'u' ? field_get_string(input, "volume_group") : "");
 	if (parse_object_name(volume) < 0)
 		return NULL;
+	if (strcmp(step, "set-aside") == 0 ||
+	    (strcmp(step, "end-copy") == 0 && field_get_bool(input, "copied")))
+		record_finished_copy(unit, volume);
 	if (strcmp(step, "undo-copy") == 0)
 		remove_guards(volume);
 	if (strcmp(step, "undo-copy") == 0 || strcmp(step, "end-copy") == 0)
@@ -587,7 +618,8 @@ json_t *migrate_run_step(const char *unit, const char *step, const json_t *input
 	check_directory(directory);
 	if (strcmp(step, "add-guard") == 0)
 		return add_guard(unit, volume, directory);
-	return strcmp(step, "begin-copy") == 0
-		       ? begin_copy(volume, directory, field_get_int(input, "since"))
-		       : NULL;
+	if (strcmp(step, "begin-copy") != 0)
+		return NULL;
+	record_unfinished_copy(unit, volume);
+	return begin_copy(volume, directory, field_get_int(input, "since"));
 }
