@@ -314,6 +314,9 @@ static void hide_path(sd_bus_message *m, const char *path)
 
 static void restrict_files(const struct rehearsal *r)
 {
+	/* PrivateDevices= keeps the terminals, and a read-only mount does not protect a FIFO. */
+	static const char *const hidden[] = {"/etc/holdfast", "/var/lib/holdfast-rest", "/dev/pts",
+					     "/dev/hugepages", "/run/initctl"};
 	static const char *const own_paths[] = {"key_file", "socket", "run_directory",
 						"state_directory"};
 	sd_bus_message *m = r->request;
@@ -329,12 +332,12 @@ static void restrict_files(const struct rehearsal *r)
 	/* A disk that a failover mounts meanwhile would be writable. */
 	for (char *const *mount = r->s->mounts; *mount; mount++)
 		hide_path(m, *mount);
-	hide_path(m, "/etc/holdfast");
-	hide_path(m, "/var/lib/holdfast-rest");
+	for (size_t i = 0; i < sizeof hidden / sizeof *hidden; i++)
+		hide_path(m, hidden[i]);
 	for (size_t i = 0; i < sizeof own_paths / sizeof *own_paths; i++)
 		hide_path(m, field_get_string(r->s->context, own_paths[i]));
 	/* /proc/PID/root of another process has the files without these restrictions. */
-	if (r->account == TEST_AS_ROOT)
+	if (r->account != TEST_AS_SERVICE)
 		hide_path(m, "/proc");
 }
 
@@ -516,12 +519,17 @@ static bool has_address(const char *text, const char *address)
 
 static bool blames_sandbox(const struct rehearsal *r, const char *output)
 {
+	/* Each server has its own words for a host name that it cannot resolve. */
+	static const char *const unresolved[] = {"name resolution",  "service not known",
+						 "not resolve",	     "to resolve",
+						 "failed resolving", "host not found"};
+
 	if (strstr(output, strerror(EROFS)) || strstr(output, strerror(EADDRNOTAVAIL)) ||
 	    strstr(output, strerror(ENETUNREACH)))
 		return true;
-	/* Each server has its own words for a host name that it cannot resolve. */
-	if (strcasestr(output, "resol") || strcasestr(output, "host not found"))
-		return true;
+	for (size_t i = 0; i < sizeof unresolved / sizeof *unresolved; i++)
+		if (strcasestr(output, unresolved[i]))
+			return true;
 	return r->account == TEST_AS_NOBODY &&
 	       (r->lacks_environment || strstr(output, strerror(EACCES)) ||
 		strstr(output, strerror(EPERM)));
