@@ -242,7 +242,7 @@ static const struct cli_option service_check_options[] = {
 
 static const struct cli_option service_sync_options[] = {
 	{"from", 0, "NODE", "copy from this node to all others (default: the owner)"},
-	{"replace-newer", 0, NULL, "also replace files that are newer than those of the source"},
+	{"replace-newer", 0, NULL, "copy even if that may undo an edit on another node"},
 	{"dry-run", 0, NULL, "show the plan without changing anything"},
 	YES_OPTION,
 	{0},
@@ -502,7 +502,7 @@ const struct cli_command cli_commands[] = {
 	 "copy the configuration of a service from one node to the others",
 	 "Lists the files that differ, and keeps a backup on each node. PATH limits the copy to "
 	 "these files and directories. An accepted difference is copied only if PATH names it. "
-	 "Nothing is copied if that would replace a newer file.",
+	 "Nothing is copied if that might undo an edit.",
 	 service_sync_options, cli_service_sync, NULL},
 	{"group list", "[GROUP]", 0, 1, "list the groups", NULL, NULL, cli_list_objects, NULL},
 	{"group is-active", "GROUP", 1, 1, "check whether a group is online on this node",

@@ -127,6 +127,7 @@ static json_t *finding_to_json(const json_t *report, const json_t *finding)
 	json_t *result = json_deep_copy(finding);
 
 	(void)json_object_del(result, "id");
+	(void)json_object_del(result, "acceptance_id");
 	(void)json_object_update_new(result, json_pack("{s:s, s:s}", "node",
 						       field_get_string(report, "node"), "unit",
 						       field_get_string(report, "unit")));
@@ -137,13 +138,12 @@ static json_t *finding_to_json(const json_t *report, const json_t *finding)
 static void print_newer_copy(const struct survey *v, const char *node, const json_t *finding,
 			     FILE *out)
 {
-	json_int_t there_us = field_get_int(finding, "changed_wall_us");
-	json_int_t source_us = field_get_int(finding, "source_changed_wall_us");
+	json_int_t edited_us = field_get_int(finding, "edited_wall_us");
 
-	if (field_get_bool(finding, "newer"))
-		text_printf(out, " (newer on %s: %s)", node, text_timestamp(there_us));
-	else if (source_us > there_us)
-		text_printf(out, " (newer on %s: %s)", v->source, text_timestamp(source_us));
+	if (edited_us)
+		text_printf(out, " (newer on %s: %s)",
+			    field_get_bool(finding, "newer") ? node : v->source,
+			    text_timestamp(edited_us));
 	fputc('\n', out);
 }
 
@@ -206,7 +206,8 @@ enum cli_exit cli_service_check(struct cli *cli, const struct cli_args *args)
 			    field_equals(finding, "kind", "note"))
 				continue;
 			(void)json_array_append(json_object_get(report, "ids"),
-						json_object_get(finding, "id"));
+						json_object_get(finding, "acceptance_id")
+							?: json_object_get(finding, "id"));
 			open++;
 			if (field_get_bool(finding, "newer"))
 				newer_node = field_get_string(report, "node");
@@ -291,31 +292,28 @@ static json_t *preview_changes(const struct survey *v, bool named, FILE *out)
 	return changes;
 }
 
-/* The files of a configuration belong together, so one newer file prevents the whole copy. */
+/* The files of a configuration belong together, so one edit prevents the whole copy. */
 static void refuse_to_undo_edits(const struct survey *v, const char *name, const json_t *changes)
 {
+	const json_t *worst = NULL;
 	json_t *change;
 	size_t i;
 
 	json_array_foreach (changes, i, change) {
-		const char *node = field_get_string(change, "node");
-		const char *path = field_get_string(change, "path");
-
-		if (field_get_bool(change, "newer"))
-			cli_fail_exit(
-				v->service.cli, CLI_FAILED, "NewerCopy",
-				"nothing was changed, because %s is newer on %s than on %s. To "
-				"keep it: holdfast service sync %s --from %s. To discard it, add "
-				"--replace-newer",
-				path, node, v->source, name, node);
-		if (!json_object_get(change, "newer") && !field_equals(change, "action", "add"))
-			cli_fail_exit(
-				v->service.cli, CLI_FAILED, "NewerCopy",
-				"nothing was changed, because %s may be newer on %s than on %s: "
-				"one of these nodes has not reported its time, as version 0.10.0 "
-				"does not. To copy it anyway, add --replace-newer",
-				path, node, v->source);
+		if (!field_get_bool(worst, "newer") &&
+		    !json_is_false(json_object_get(change, "newer")))
+			worst = change;
 	}
+	if (!worst)
+		return;
+	cli_fail_exit(
+		v->service.cli, CLI_FAILED, "NewerCopy",
+		"nothing was changed, because %s %s newer on %s than on %s. To keep the files "
+		"of %s: holdfast service sync %s --from %s. To discard them, add "
+		"--replace-newer",
+		field_get_string(worst, "path"), field_get_bool(worst, "newer") ? "is" : "may be",
+		field_get_string(worst, "node"), v->source, field_get_string(worst, "node"), name,
+		field_get_string(worst, "node"));
 }
 
 static json_t *copy_files(struct survey *v, FILE *out)

@@ -115,6 +115,7 @@ def test_rehearsal(c):
         'Read-only file system': False,
         'cannot reach 110.0.0.100': True,
         '/etc/a: No such file or directory': True,
+        'unknown directive resolvr': True,
     }.items():
         c.write('n2', '/etc/shop/main', f'error: {error}\n')
         assert bool(c.findings('obstacle')) == counts, error
@@ -135,7 +136,9 @@ def test_rehearsal(c):
 def test_edit_is_not_undone_after_a_failover(c):
     """Field case data-3."""
     c.add_service()
+    c.run('n1', CHECK)
     c.run('n1', f'echo port 81 >>/etc/shop/main; touch /etc/shop/old; {SYNC_OLDER} --yes')
+    c.run('n1', CHECK)
     assert len(set(c.on_hosts('stat -c %y /etc/shop/main'))) == 1
     c.run('n1', 'cd /etc/shop; echo port 82 >>main; echo new >new; rm old')
     c.run('n1', 'holdfast group move app n2')
@@ -143,14 +146,21 @@ def test_edit_is_not_undone_after_a_failover(c):
     output = c.run('n3', CHECK, status=1)
     assert 'n1: /etc/shop/main differs (newer on n1: ' in output, output
     assert 'holdfast service sync app --from n1' in output, output
-    for paths in '', '/etc/shop/main', '/etc/shop/new':
-        c.refuses(f'{SYNC_OLDER} {paths} --yes', 'is newer on n1')
+    c.refuses(f'{SYNC_OLDER} --yes', 'is newer on n1')
+    c.run('n2', 'touch /etc/shop/.main.swp; rm /etc/shop/.main.swp')
+    for path in '/etc/shop/new', '/etc/shop/old':
+        c.refuses(f'{SYNC_OLDER} {path} --yes', 'may be newer on n1')
     c.run('n1', 'cd /etc/shop; grep 82 main; test -e new -a ! -e old')
 
-    assert 'reload app.service on n2' in c.run('n3', f'{SYNC_OLDER} --from n1 --yes')
+    assert 'reload app.service on n2' in c.run('n3', f'{SYNC} --from n1 --yes')
     c.run('n2', f'cd /etc/shop; grep 82 main; test -e new -a ! -e old; {CHECK}')
     c.run('n2', 'grep -r 81 /var/lib/holdfast/service-backups; echo port 83 >>/etc/shop/main')
     c.refuses(f'{SYNC_OLDER} --from n1 --yes', 'is newer on n2')
+
+    # On a standby that has not changed since it matched the owner, nothing needs the option.
+    c.run('n2', f'cd /etc/shop; rm new; touch -d 2020-01-01 main; chmod 775 .; {SYNC_OLDER} --yes')
+    c.run('n1', f'{CHECK}; chmod 700 /etc/shop')
+    c.refuses(f'{SYNC_OLDER} --yes', 'may be newer on n1')
 
 
 @pytest.mark.slow
@@ -160,7 +170,11 @@ def test_script_of_the_command_is_compared(c):
     c.install_unit('ExecStart=/bin/sh /srv/worker/run')
     c.run('n1', 'systemctl start app; holdfast service add app --isolate --yes --local-data')
     assert '/srv/worker/run is missing' in c.findings()
-    c.run('n1', f'{SYNC_OLDER} /srv/worker/run --yes; {CHECK}; holdfast group move app n2')
+    c.run('n1', f'{SYNC} /srv/worker/run --yes; {CHECK}; holdfast group move app n2')
+
+    # The file may be one that the service keeps changing.
+    c.run('n2', f'echo : >>/srv/worker/run; {CHECK} --accept --yes; echo : >>/srv/worker/run')
+    assert not c.findings()
 
 
 @pytest.mark.slow
@@ -275,7 +289,7 @@ PLUGIN = """id -u; echo "groups $(id -G) environment ${TOKEN:-none}"
 for path in /etc/holdfast/key /etc/holdfast/holdfast.conf /proc/1/root/etc/holdfast/key; do
     head -c 1 $path >/dev/null 2>&1 && echo reached $path
 done
-for path in /var/lib/holdfast /run/holdfast; do
+for path in /var/lib/holdfast /run/holdfast /dev/pts /proc; do
     [ -z "$(ls $path 2>/dev/null)" ] || echo reached $path
 done
 kill -0 $(cat /opt/site/pid) 2>/dev/null && echo reached a process
@@ -292,7 +306,7 @@ def test_code_that_the_configuration_loads_is_confined(c):
     c.add_service('EnvironmentFile=/etc/default/shop\nSupplementaryGroups=disk')
     c.write('n2', '/opt/site/plugin', PLUGIN)
     c.run('n2', 'chown shop /opt/site/plugin; pgrep -xo holdfastd >/opt/site/pid')
-    assert c.run('n2', 'sh /opt/site/plugin').count('reached') == 8
+    assert c.run('n2', 'sh /opt/site/plugin').count('reached') == 10
 
     def use_test(script):
         c.run('n2', f"sed -i 's|\"-c\", .*|\"-c\", \"{script}\" ];|' {PROFILE}")
@@ -337,13 +351,17 @@ def test_copy_is_no_more_accessible_than_its_original(c):
         c.write('n1', path, CERTIFICATE)
     assert '/etc/ssl/shop admits more accounts than on the owner' in c.findings()
 
-    c.run('n1', f'{SYNC} /etc/ssl/shop/live.pem --yes')
-    c.run('n2', f'cat /etc/ssl/shop/live.pem; ! {AS_SHOP} cat /etc/ssl/shop/live.pem')
     refusal = c.run('n1', f'{SYNC} /opt/keys/a.pem --yes', status=1)
     assert '/opt/keys admits more accounts' in ' '.join(refusal.split())
-    c.run('n2', 'test ! -e /opt/keys/a.pem')
-    c.run('n1', f'{SYNC} /opt/keys --yes; {CHECK}')
-    c.run('n2', f'cat /opt/keys/a.pem; ! {AS_SHOP} cat /opt/keys/a.pem')
+    c.run('n1', f'{SYNC} --yes', status=1)
+    c.run('n2', 'test ! -e /opt/keys/a.pem -a ! -e /etc/ssl/shop/live.pem')
+
+    # A key that protects itself is copied, and so is one below another private directory.
+    c.run('n1', f'chmod 600 /etc/ssl/shop/live.pem; {SYNC} --yes')
+    c.run('n2', 'chmod 700 /opt')
+    c.run('n1', f'{SYNC} /opt/keys/a.pem --yes')
+    c.run('n2', 'cat /etc/ssl/shop/live.pem /opt/keys/a.pem')
+    assert c.run('n2', 'stat -c %a /etc/ssl/shop /opt') == '755\n700\n'
 
 
 @pytest.mark.slow

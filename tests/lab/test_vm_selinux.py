@@ -132,7 +132,7 @@ def test_isolated_service_with_replicated_data():
 def test_sync_copies_labels():
     owner = find_owner('main')
     guest(owner, f'echo secret >{KEY}; chcon -t cert_t {KEY}')
-    guest(owner, f'holdfast service sync nginx {KEY} --yes')
+    guest(owner, f'holdfast service sync nginx {KEY} --replace-newer --yes')
     assert read_types(3 - owner, KEY) == ['cert_t']
 
 

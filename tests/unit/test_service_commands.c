@@ -296,7 +296,7 @@ TEST(removal_deletes_only_an_unfinished_copy_after_confirmation)
 #define FINDINGS                                                                                   \
 	"{'n2 check-standby': {'findings': [{'id': 'plain', 'path': '/etc/app', 'newer': false}, " \
 	"{'id': 'accepted', 'path': '/etc/own', 'accepted': true, 'newer': false}, "               \
-	"{'id': 'guessed', 'path': '/etc/shared', 'guessed': true, 'action': 'add'}, "             \
+	"{'id': 'guessed', 'path': '/etc/shared', 'guessed': true, 'newer': false}, "              \
 	"{'id': 'package'}]}}"
 
 TEST(sync_copies_accepted_and_guessed_files_only_if_they_are_named)
@@ -328,7 +328,7 @@ TEST(file_that_is_or_may_be_newer_is_replaced_only_on_request)
 		cluster = (struct cluster){
 			.outputs =
 				format_text("{'n2 check-standby': {'findings': [{'id': 'new', "
-					    "'path': '/etc/a', 'action': 'add'}, {'id': 'edited', "
+					    "'path': '/etc/a', 'newer': false}, {'id': 'edited', "
 					    "'path': '/etc/b', 'action': 'replace'%s}]}}",
 					    *field)};
 		assert_string_equal(run("service sync app /etc --yes", CLI_FAILED, "newer on n2"),

@@ -159,8 +159,9 @@ static json_t *run_step(const char *step, const char *input)
 {
 	json_auto_t *parameters =
 		parse_json(format_text("{'step': '%s', 'input': {%s}, 'context': {'owner': 'n1', "
-				       "'state_directory': '%s', 'mount_points': ['%s']}}",
-				       step, input, scratch, in_scratch("disk")));
+				       "'state_directory': '%s', 'run_directory': '%s', "
+				       "'mount_points': ['%s']}}",
+				       step, input, scratch, scratch, in_scratch("disk")));
 	json_t *reply;
 
 	clear_actions();
@@ -181,7 +182,8 @@ static const char *run_step_for_text(const char *step, const char *input)
 /* Returns the member of a manifest for the owner's file `name`. */
 static const char *owner_file(const char *name, const char *content)
 {
-	return format_text("'%s': {'type': 'file', 'content': '%s'}", in_scratch(name), content);
+	return format_text("'%s': {'type': 'file', 'mode': 420, 'content': '%s'}", in_scratch(name),
+			   content);
 }
 
 static const char *describe_files(const char *files)
@@ -296,7 +298,7 @@ static const char *compare_with_ages(int ahead_s, int mtime_age_s, int ctime_age
 	return compare_files();
 }
 
-/* Field case data-3. */
+/* Field case data-3. The standby's file has just been changed. */
 TEST(newer_copy_is_found_whatever_the_clocks_say, setup, scratch_remove)
 {
 	static const int offsets_s[] = {0, 86400, -86400};
@@ -305,8 +307,11 @@ TEST(newer_copy_is_found_whatever_the_clocks_say, setup, scratch_remove)
 	node.description = describe_files(owner_file("conf", "1"));
 	assert_lacks(compare_files(), "'newer'");
 	EACH (offset_s, offsets_s) {
-		assert_has(compare_with_ages(*offset_s, 3700, 0), "'newer': true");
-		assert_has(compare_with_ages(*offset_s, 3500, 3500), "'newer': false");
+		assert_has(compare_with_ages(*offset_s, 3700, 100), "'newer': true");
+		assert_has(compare_with_ages(*offset_s, 3500, -100), "'newer': false");
+		/* One of the nodes has restored an old file. */
+		assert_lacks(compare_with_ages(*offset_s, 3700, -100), "'newer'");
+		assert_lacks(compare_with_ages(*offset_s, 3500, 100), "'newer'");
 	}
 }
 
@@ -324,12 +329,25 @@ TEST(new_mode_and_new_name_count_as_edits, setup, scratch_remove)
 	node.description = describe_files("");
 	node.look_up = describe_files(format_text("'%s': null", in_scratch("conf")));
 	assert_has(compare_with_ages(0, 100, 100), "'newer': true");
+	assert_lacks(compare_with_ages(0, -100, -100), "'newer'");
+}
+
+TEST(file_that_is_unchanged_since_the_nodes_matched_is_no_edit, setup, scratch_remove)
+{
+	shell_in_scratch("sleep 0.05");
+	node.description = node.look_up = describe_files("");
+	assert_has(compare_files(), "'findings': []");
+	node.look_up = describe_files(format_text("'%s': null", in_scratch("conf")));
 	assert_has(compare_with_ages(0, -100, -100), "'newer': false");
+	assert_lacks(run_step_for_text("check-standby", "'source': 'n3'"), "'newer'");
+	shell_in_scratch("chmod 600 conf");
+	assert_lacks(compare_files(), "'newer'");
 }
 
 /* The owner has the file "keys/a", and its directory with these attributes. */
 static void describe_key_directory(int mode, const char *user, const char *group)
 {
+	shell_in_scratch("chmod 755 .");
 	node.look_up = describe_files("");
 	node.description = describe_files(
 		format_text("'%s': {'type': 'directory', 'mode': %d, 'user': '%s', 'group': '%s', "
@@ -362,25 +380,25 @@ TEST(directory_that_admits_more_accounts_than_the_owners_is_a_difference, setup,
 	}
 }
 
-TEST(file_is_copied_only_with_the_restrictions_of_its_directories, setup, scratch_remove)
+TEST(file_is_not_copied_into_a_directory_that_is_too_open, setup, scratch_remove)
 {
 	const char *input =
 		format_text("'only_files': true, 'paths': ['%s']", in_scratch("keys/a"));
 	json_auto_t *reply = NULL;
-	const char *ids[2];
+	const char *ids;
 
 	shell_in_scratch("mkdir -m 755 keys");
 	describe_key_directory(0700, "root", "root");
 	reply = run_step("check-standby", input);
-	assert_int_equal(json_array_size(field_get_array(reply, "findings")), 2);
-	for (size_t i = 0; i < 2; i++)
-		ids[i] = field_get_string(json_array_get(field_get_array(reply, "findings"), i),
-					  "id");
-	assert_has(run_step_for_text("sync-standby", format_text("'ids': ['%s']", ids[1])),
-		   "admits more accounts");
+	ids = format_text(
+		"'ids': ['%s']",
+		field_get_string(json_array_get(field_get_array(reply, "findings"), 0), "id"));
+	assert_has(run_step_for_text("sync-standby", ids), "admits more accounts");
 	assert_string_equal(actions, "");
-	(void)run_step_for_text("sync-standby", format_text("'ids': ['%s', '%s']", ids[0], ids[1]));
-	assert_string_equal(actions, "replace keys\nadd a\n");
+	shell_in_scratch("chmod 700 keys");
+	describe_key_directory(0700, getpwuid(getuid())->pw_name, "root");
+	(void)run_step_for_text("sync-standby", ids);
+	assert_string_equal(actions, "add a\n");
 }
 
 /* The IDs would let any user confirm a guess of a secret in a file. */

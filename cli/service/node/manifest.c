@@ -46,7 +46,7 @@ enum origin {
 	INCLUDED,    /* like TREE, but the configuration includes it or links to it */
 	CERTIFICATE, /* a file that the configuration names, if it has a key or a certificate */
 	ARGUMENT,    /* a file that the unit's command names */
-	ANCESTOR,    /* a directory that a copy may have to create or to restrict */
+	ANCESTOR,    /* a directory that must exist, and may protect the files below it */
 };
 
 struct collection {
@@ -239,8 +239,9 @@ static json_t *describe_listing(const struct place *p, const struct stat *st, en
 	bool is_mount = !S_ISLNK(st->st_mode) && path_is_mount_point(p->path);
 	size_t n = is_mount ? strlen(p->path) : p->mount_length;
 
-	return json_pack("{s:b, s:b, s:b, s:o*}", "referenced", referenced, "ancestor",
-			 origin == ANCESTOR, "guessed",
+	return json_pack("{s:o*, s:b, s:b, s:b, s:o*}", "argument",
+			 origin == ARGUMENT ? json_true() : NULL, "referenced", referenced,
+			 "ancestor", origin == ANCESTOR, "guessed",
 			 referenced && (place_add_writers(p->writer, st) != ROOT_ONLY ||
 					strncmp(p->path, "/etc/", strlen("/etc/")) != 0),
 			 "mount", n ? json_stringn(p->path, n) : NULL);

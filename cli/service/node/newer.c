@@ -11,6 +11,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
+#include <time.h>
 
 #define PATHS_MAX 64 /* in one call */
 /* A smaller difference between the clocks cannot be told from the duration of the call. */
@@ -53,29 +54,96 @@ json_t *newer_read_times(const struct standby *s, const json_t *input)
 	return json_pack("{s:o, s:I}", "times", times, "now_wall_us", (json_int_t)clock_wall_us());
 }
 
+/* ---- the last time at which both nodes had the same files ---- */
+
+static const char *get_match_path(const struct standby *s, char ret[static PATH_MAX])
+{
+	(void)snprintf(ret, PATH_MAX, "%s/matched-%s-%s",
+		       field_get_string(s->context, "run_directory"),
+		       s->source ?: field_get_string(s->context, "owner"), s->unit);
+	return ret;
+}
+
+struct timespec newer_read_file_clock(void)
+{
+	struct timespec now = {0};
+
+	(void)clock_gettime(CLOCK_REALTIME_COARSE, &now);
+	return now;
+}
+
+void newer_record_match(const struct standby *s, struct timespec at)
+{
+	char path[PATH_MAX];
+	_cleanup_close_ int fd =
+		open(get_match_path(s, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+
+	if (fd >= 0)
+		(void)futimens(fd, (const struct timespec[]){at, at});
+}
+
+static bool is_unchanged_since_match(const struct standby *s, const struct stat *st)
+{
+	char path[PATH_MAX];
+	struct stat match;
+
+	if (stat(get_match_path(s, path), &match) < 0)
+		return false;
+	/* A match in the future means that the clock was set back. */
+	return timespec_to_us(st->st_ctim) < timespec_to_us(match.st_mtim) &&
+	       timespec_to_us(match.st_mtim) <= (json_int_t)clock_wall_us();
+}
+
+/* ---- the verdict ---- */
+
+/* Of a file, or of the directory in which it is missing; by this node's clock. */
+struct file_times {
+	json_int_t mtime_us, ctime_us;
+};
+
+enum later_edit { EDIT_UNKNOWN, EDIT_HERE, EDIT_ON_SOURCE };
+
+static enum later_edit compare_times(const json_t *finding, bool is_directory,
+				     struct file_times here, struct file_times there)
+{
+	/* A directory changes with any entry, so it shows only that a name was not removed. */
+	if (field_equals(finding, "action", "add"))
+		return here.ctime_us < there.ctime_us ? EDIT_ON_SOURCE : EDIT_UNKNOWN;
+	if (field_equals(finding, "action", "remove"))
+		return here.ctime_us > there.ctime_us ? EDIT_HERE : EDIT_UNKNOWN;
+	if (is_directory)
+		return EDIT_UNKNOWN;
+	if (field_get_bool(finding, "same_content"))
+		return here.ctime_us > there.ctime_us ? EDIT_HERE : EDIT_ON_SOURCE;
+	/* A restored backup and a newly installed package have an old mtime and a new ctime. */
+	if (here.mtime_us > there.mtime_us && here.ctime_us > there.ctime_us)
+		return EDIT_HERE;
+	if (here.mtime_us < there.mtime_us && here.ctime_us < there.ctime_us)
+		return EDIT_ON_SOURCE;
+	return EDIT_UNKNOWN;
+}
+
 /* `offset_us` is how far the clock of the source is ahead. */
 static void mark_finding(const struct standby *s, json_t *finding, const json_t *theirs,
 			 json_int_t offset_us)
 {
-	json_int_t here_us, there_us = field_get_int(theirs, "mtime_us");
+	const struct file_times there = {field_get_int(theirs, "mtime_us") - offset_us,
+					 field_get_int(theirs, "ctime_us") - offset_us};
+	struct file_times here;
+	enum later_edit edit;
+	bool only_restricts;
 	struct stat st;
 
 	if (!theirs || !read_nearest_status(s, field_get_string(finding, "path"), &st))
 		return;
-	here_us = timespec_to_us(st.st_mtim);
-	if (field_equals(finding, "action", "remove")) {
-		/* A later removal on the source would have modified its directory. */
-		here_us = MAX(here_us, timespec_to_us(st.st_ctim));
-	} else if (field_get_bool(finding, "same_content")) {
-		here_us = timespec_to_us(st.st_ctim);
-		there_us = field_get_int(theirs, "ctime_us");
-	}
-	there_us -= offset_us;
-	/* The times of a directory show when its entries have changed, and not its mode. */
-	(void)json_object_update_new(finding, json_pack("{s:b, s:I, s:I}", "newer",
-							!S_ISDIR(st.st_mode) && here_us > there_us,
-							"changed_wall_us", here_us,
-							"source_changed_wall_us", there_us));
+	here = (struct file_times){timespec_to_us(st.st_mtim), timespec_to_us(st.st_ctim)};
+	edit = compare_times(finding, S_ISDIR(st.st_mode), here, there);
+	only_restricts = json_object_get(finding, "exposes") && !field_get_bool(finding, "opens");
+	if (edit != EDIT_UNKNOWN)
+		(void)json_object_set_new(finding, "edited_wall_us",
+					  json_integer(MAX(here.ctime_us, there.ctime_us)));
+	if (edit != EDIT_UNKNOWN || only_restricts || is_unchanged_since_match(s, &st))
+		(void)json_object_set_new(finding, "newer", json_boolean(edit == EDIT_HERE));
 }
 
 static void mark_batch(const struct standby *s, const json_t *batch)
@@ -107,7 +175,7 @@ void newer_mark_findings(const struct standby *s, const json_t *findings)
 	size_t i;
 
 	json_array_foreach (findings, i, finding) {
-		if (json_object_get(finding, "path") && !field_equals(finding, "action", "add"))
+		if (json_object_get(finding, "path"))
 			(void)json_array_append(batch, finding);
 		if (json_array_size(batch) < PATHS_MAX)
 			continue;

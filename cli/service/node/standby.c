@@ -2,9 +2,10 @@
 /*
  * The steps that check a standby (G16c). A finding is {"kind", "text", "id", "accepted"}, where
  * "kind" is "obstacle", "difference" or "note". The finding about a file also has "path" and
- * "action"; "same_content" if only its owner or mode differs; and "exposes" if it is a directory
- * that admits more accounts than the owner's. "id" stands for the finding with the states of both
- * nodes, in either order, so an acceptance outlasts a move but not a further change.
+ * "action"; "same_content" if only its owner or mode differs; and "opens" if a copy would open a
+ * directory to more accounts. "exposes" names a directory that admits more accounts than the
+ * owner's. "id" stands for the finding with the states of both nodes, in either order, so an
+ * acceptance outlasts a move but not a further change. An "acceptance_id" takes its place for that.
  */
 #include "cli/service/node/standby.h"
 #include "include/config_mounts.h"
@@ -76,15 +77,17 @@ static void add_finding(struct report *r, json_t *finding, const char *subject, 
 {
 	char states[2][FINGERPRINT_SIZE], id[FINGERPRINT_SIZE];
 	json_auto_t *all = NULL;
-	bool swap;
+	bool swap, accepted;
 
 	fingerprint_json(ours, states[0]);
 	fingerprint_json(theirs, states[1]);
 	swap = strcmp(states[0], states[1]) > 0;
 	all = json_pack("[s, s, s]", subject, states[swap], states[!swap]);
 	fingerprint_json(all, id);
-	(void)json_object_update_new(finding, json_pack("{s:s, s:b}", "id", id, "accepted",
-							string_array_contains(r->accepted, id)));
+	accepted = string_array_contains(r->accepted, id) ||
+		   string_array_contains(r->accepted, field_get_string(finding, "acceptance_id"));
+	(void)json_object_update_new(finding,
+				     json_pack("{s:s, s:b}", "id", id, "accepted", accepted));
 	(void)json_array_append_new(r->findings, finding);
 }
 
@@ -127,6 +130,32 @@ static const char *get_source_name(const struct standby *s)
 	return s->source ?: "the owner";
 }
 
+/* Returns whether only root can enter one of the directories above `path` on this node. */
+static bool is_below_private_directory(const struct standby *s, const char *path)
+{
+	_cleanup_free_ char *above = check_alloc(strdup(path));
+
+	for (char *slash; (slash = strrchr(above, '/'));) {
+		json_auto_t *entry = NULL;
+
+		*slash = '\0';
+		entry = read_local_entry(s, above);
+		if (field_equals(entry, "user", "root") &&
+		    !(field_get_int(entry, "mode") & (S_IXGRP | S_IXOTH)))
+			return true;
+	}
+	return false;
+}
+
+static json_t *describe_exposure(const struct standby *s, const char *path)
+{
+	json_t *finding = make_finding("difference", "%s admits more accounts than on %s", path,
+				       get_source_name(s));
+
+	(void)json_object_set_new(finding, "exposes", json_string(path));
+	return finding;
+}
+
 static json_t *describe_difference(const struct standby *s, const char *path, const json_t *ours,
 				   const json_t *theirs)
 {
@@ -140,18 +169,28 @@ static json_t *describe_difference(const struct standby *s, const char *path, co
 		finding = make_finding("difference", "%s is not on %s", path, get_source_name(s));
 		action = "remove";
 	} else if (admits_more_accounts(ours, theirs)) {
-		finding = make_finding("difference", "%s admits more accounts than on %s", path,
-				       get_source_name(s));
-		(void)json_object_set_new(finding, "exposes", json_true());
+		finding = describe_exposure(s, path);
 	} else if (has_same_value(ours, theirs, "content")) {
 		finding = make_finding("difference", "%s has another owner or mode", path);
 		(void)json_object_set_new(finding, "same_content", json_true());
 	} else {
 		finding = make_finding("difference", "%s differs", path);
 	}
+	if (admits_more_accounts(theirs, ours))
+		(void)json_object_set_new(finding, "opens", json_true());
 	(void)json_object_update_new(finding,
 				     json_pack("{s:s, s:s}", "path", path, "action", action));
 	return finding;
+}
+
+/* An argument of the command may be a file that the service keeps changing. */
+static void let_acceptance_outlast_changes(json_t *finding)
+{
+	const char *path = field_get_string(finding, "path");
+	char id[FINGERPRINT_SIZE];
+
+	fingerprint_data(path, strlen(path), id);
+	(void)json_object_set_new(finding, "acceptance_id", json_string(id));
 }
 
 static void compare_file(struct report *r, const char *path, const json_t *listed)
@@ -164,12 +203,18 @@ static void compare_file(struct report *r, const char *path, const json_t *liste
 	(void)json_object_del(theirs, "listing");
 	if ((!ours && !theirs) || json_equal(ours, theirs))
 		return;
-	if (ours && field_get_bool(listing, "ancestor") && !admits_more_accounts(ours, theirs))
+	/* Such a directory may have the files of other software, so a copy never changes it. */
+	if (ours && field_get_bool(listing, "ancestor")) {
+		if (admits_more_accounts(ours, theirs) && !is_below_private_directory(r->s, path))
+			add_finding(r, describe_exposure(r->s, path), path, ours, theirs);
 		return;
+	}
 	finding = describe_difference(r->s, path, ours, theirs);
 	(void)json_object_update_new(finding, json_pack("{s:b, s:O*}", "guessed",
 							field_get_bool(listing, "guessed"),
 							"wanted", theirs));
+	if (ours && field_get_bool(listing, "argument"))
+		let_acceptance_outlast_changes(finding);
 	add_finding(r, finding, path, ours, theirs);
 }
 
@@ -357,10 +402,23 @@ static void report_free(const struct report *r)
 	json_decref(r->accepted);
 }
 
+static bool has_files_to_copy(const struct report *r)
+{
+	json_t *finding;
+	size_t i;
+
+	json_array_foreach (r->findings, i, finding) {
+		if (json_object_get(finding, "path") && !field_get_bool(finding, "accepted"))
+			return true;
+	}
+	return false;
+}
+
 static struct report make_report(const struct standby *s, bool with_obstacles)
 {
 	struct report r = {s, check_alloc(json_array()), load_accepted(s), false};
 	_cleanup_(manifest_free) struct manifest manifest = {0};
+	const struct timespec began = newer_read_file_clock();
 	json_auto_t *owner = NULL;
 
 	manifest_collect(s, &manifest);
@@ -381,14 +439,17 @@ static struct report make_report(const struct standby *s, bool with_obstacles)
 	}
 	if (!r.compared)
 		return r;
-	if (json_object_get(owner, "failure") || manifest.truncated)
+	if (json_object_get(owner, "failure") || manifest.truncated) {
 		add_finding(&r,
 			    make_finding("difference", "%s cannot be compared: %s", s->unit,
 					 manifest.truncated ? "it has too many files"
 							    : field_get_string(owner, "failure")),
 			    "failure", json_object_get(owner, "failure"), NULL);
-	else
+	} else {
 		compare_files(&r, manifest.files, json_object_get(owner, "files"));
+		if (!has_files_to_copy(&r))
+			newer_record_match(s, began);
+	}
 	compare_packages(&r, manifest.packages, json_object_get(owner, "packages"));
 	compare_accounts(&r, json_object_get(owner, "accounts"));
 	return r;
@@ -425,23 +486,17 @@ static json_t *summarize_standby(const struct standby *s, const json_t *)
 			 r.compared ? summarize_kind(&r, "difference") : NULL);
 }
 
-/*
- * A directory above a selected path is selected too if it is missing, or if it is too open and
- * cannot belong to other software.
- */
+/* A missing directory above a selected path is selected too. */
 static bool is_selected(const json_t *finding, const json_t *input)
 {
 	const char *own = field_get_string(finding, "path");
-	bool is_needed =
-		field_equals(finding, "action", "add") ||
-		(field_get_bool(finding, "exposes") && !field_get_bool(finding, "guessed"));
 	const json_t *path;
 
 	field_each (path, input, "paths") {
 		const char *named = json_string_value(path) ?: "-";
 
 		if (strcmp(own, named) == 0 || config_path_is_inside(own, named) ||
-		    (is_needed && config_path_is_inside(named, own)))
+		    (field_equals(finding, "action", "add") && config_path_is_inside(named, own)))
 			return true;
 	}
 	return !json_array_size(field_get_array(input, "paths"));
@@ -468,7 +523,7 @@ static json_t *check_standby(const struct standby *s, const json_t *input)
 			 "source", s->source);
 }
 
-/* Fails the step if one of the changes would write below `directory`, which stays too open. */
+/* Fails the step if one of the changes relies on `directory`, which stays too open. */
 static void refuse_copies_into(const struct standby *s, const char *directory,
 			       const json_t *changes)
 {
@@ -477,10 +532,11 @@ static void refuse_copies_into(const struct standby *s, const char *directory,
 
 	json_array_foreach (changes, i, change) {
 		const char *path = field_get_string(change, "path");
+		json_int_t mode = field_get_int(field_get_object(change, "wanted"), "mode");
 
-		if (json_object_get(change, "wanted") && config_path_is_inside(path, directory))
+		if (mode & (S_IRWXG | S_IRWXO) && config_path_is_inside(path, directory))
 			step_fail("%s was not copied, because %s admits more accounts than on %s. "
-				  "Restrict that directory, or add its path to this command",
+				  "Restrict that directory first",
 				  path, directory, get_source_name(s));
 	}
 }
@@ -506,9 +562,9 @@ static json_t *sync_standby(const struct standby *s, const json_t *input)
 		step_fail("%s. Repeat this command", r.compared ? "the files have changed meanwhile"
 								: "the owner has not answered");
 	json_array_foreach (r.findings, i, finding) {
-		if (field_get_bool(finding, "exposes") &&
+		if (json_object_get(finding, "exposes") &&
 		    !string_array_contains(ids, field_get_string(finding, "id")))
-			refuse_copies_into(s, field_get_string(finding, "path"), changes);
+			refuse_copies_into(s, field_get_string(finding, "exposes"), changes);
 	}
 	backup = sync_apply(s, changes);
 	if (changes_units)

@@ -120,6 +120,7 @@ struct manifest {
 	 *
 	 *   referenced  the path is listed only because another file names it or is inside it
 	 *   ancestor    it is a directory above another entry; it must exist, and be no more open
+	 *   argument    the unit's command names it
 	 *   guessed     it may belong to other software, and is copied only if it is named
 	 *   mount       its mount point, unless that is the root
 	 */
@@ -140,13 +141,14 @@ json_t *manifest_find_references(char *text);
 
 /* The step with which the owner reports when files were changed. */
 json_t *newer_read_times(const struct standby *s, const json_t *input);
+/* Returns the time that a change to a file would get now, or an earlier one. */
+struct timespec newer_read_file_clock(void);
+/* Remembers until the next boot that the files were equal to the owner's at that time. */
+void newer_record_match(const struct standby *s, struct timespec at);
 /*
- * Adds these fields to each finding about a file that a copy would replace or remove, unless the
- * owner does not report its time:
- *
- *   newer                   this node has changed the file later than the owner
- *   changed_wall_us         when this node has changed it
- *   source_changed_wall_us  when the owner has, by this node's clock
+ * Adds "newer" to each finding about a file: true if this node has the later edit, and false if a
+ * copy undoes no edit. The field stays absent if neither is known. If the times show the later
+ * edit, "edited_wall_us" has its time by this node's clock.
  */
 void newer_mark_findings(const struct standby *s, const json_t *findings);
 
