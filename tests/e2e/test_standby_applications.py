@@ -72,7 +72,9 @@ def test_apache(use_cluster):
     c.run('n1', 'holdfast service add apache2 --address 10.0.0.100/24 --isolate --yes')
     c.wait_problem('standby-differs', '/etc/ssl/certs/ssl-cert-snakeoil.pem differs')
 
-    c.run('n2', 'apache2ctl graceful')
+    # The end of the terminal would hang up a server that has not yet left its session.
+    c.run('n2', 'setsid --wait apache2ctl graceful')
+    c.wait_for('n2', 'ss -Hltn sport = 80 | grep .')
     c.wait_problem('prerequisite-unmet', 'outside apache2.service')
     c.run('n2', 'apache2ctl stop; echo Wrong >/etc/apache2/conf-enabled/new.conf')
     c.wait_problem('prerequisite-unmet', 'its configuration fails the test')
