@@ -141,10 +141,17 @@ static char *query_packages(const char *option, const char *argument, const char
 	return text;
 }
 
-/* Whether the package (any package if NULL) is unpacked, half installed or half configured. */
+/*
+ * Whether the package (any package if NULL) is unpacked, half installed or half configured.
+ * dpkg-query reads the status file and then the journal. If dpkg merges the two in between, the
+ * query reports the state before the upgrade, so that answer counts only if it is repeated.
+ */
 static bool is_unconfigured(const char *package)
 {
-	return strpbrk(query_packages("-Wf", "${db:Status-Abbrev}", package), "UHF");
+	for (int i = 0; i < 2; i++)
+		if (strpbrk(query_packages("-Wf", "${db:Status-Abbrev}", package), "UHF"))
+			return true;
+	return false;
 }
 
 /* Returns the name of the package that has installed the unit file, or NULL. */

@@ -253,6 +253,31 @@ def test_service_that_ends_during_its_own_upgrade_waits(c):
     assert not RECOVERIES & set(c.history())
 
 
+# The real program gives such an answer only if dpkg rewrites its status file during the query.
+STALE_QUERY = """#!/bin/sh
+if [ "$1" = -Wf ] && rm /run/stale 2>/dev/null; then printf 'ii '; exit; fi
+exec /usr/bin/dpkg-query.real "$@"
+"""
+
+
+@pytest.mark.slow
+def test_stale_package_status_does_not_end_the_wait(c):
+    for node in 'n1', 'n2':
+        c.run(node, PACKAGE)
+    c.add_service()
+    c.run('n1', 'mv /usr/bin/dpkg-query{,.real}')
+    c.write('n1', '/usr/bin/dpkg-query', STALE_QUERY)
+    c.run('n1', 'chmod +x /usr/bin/dpkg-query')
+    dpkg = c.terminal('n1', 'touch /run/busy; dpkg --install app.deb')
+    c.expect_down_for_upgrade()
+    for _ in range(3):
+        c.run('n1', 'touch /run/stale')
+        c.wait_for('n1', 'test ! -e /run/stale')
+        c.run('n1', 'sleep 0.5')
+        assert not c.main_pid('n1')
+    c.end_installation(dpkg)
+
+
 @pytest.mark.slow
 def test_stop_by_an_administrator_while_apt_runs(c):
     c.install_unit(f'ExecStart={SERVER} 8080')
