@@ -91,7 +91,7 @@ DISK     := disk/fs disk/quorum disk/scsi
 CONFIG   := lib/config lib/config/resource
 RESOURCE := lib/resource lib/resource/inspect
 CLI      := cli cli/commands cli/render cli/service
-TOOL     := cli/tool cli/service/node cli/simulate cli/archive
+TOOL     := cli/tool cli/service/node cli/service/observer cli/simulate cli/archive
 MODULES  := $(addprefix lib/,collect ipc net proc proxy site startup status store util varlink) $(CONFIG) $(RESOURCE) \
             $(CORE) $(DAEMON) $(MANAGER) $(DRIVERS) $(HELPERS) $(HB) $(DISK) disk/volume fence/agents fence/run \
             $(CLI) $(TOOL) cli/compat cli/setup rest
@@ -127,7 +127,7 @@ $(TEXTS): %.o: %.c | libraries
 $(B)/lib/libvarlink.a: $(B)/obj/lib/varlink/io.holdfast.Agent.varlink.o $(B)/obj/lib/varlink/org.varlink.service.varlink.o
 $(B)/lib/librest.a: $(B)/obj/rest/openapi.json.o $(PAGE:%=$(B)/obj/%.o)
 
-# The BPF programs. Their object file, including its BTF, is embedded in the daemon as a byte array.
+# The BPF programs. Each object file, including its BTF, is embedded in its program as a byte array.
 BPF_CC   := clang
 BPF_STRIP := llvm-strip
 # In a cross build, the options with which clang sees the types of the target machine.
@@ -135,13 +135,17 @@ BTF_FLAGS :=
 # The BTF names the source files. Relative names keep the build reproducible in any directory.
 BPF_CFLAGS = -target bpf -mcpu=v3 -O2 -g -fdebug-compilation-dir=. -Wall -Wextra $(if $(WERROR),-Werror) -I. \
             -idirafter /usr/include/$(shell gcc -print-multiarch 2>/dev/null) $(call pkg,--cflags libbpf)
-$(B)/obj/hb/bpf/%.bpf.o: hb/bpf/%.bpf.c | libraries
+$(B)/obj/%.bpf.o: %.bpf.c | libraries
 	$(call say,BPF,$<)mkdir -p $(@D); $(BPF_CC) $(BPF_CFLAGS) -MMD -MP -c -o $@ $< && $(BPF_STRIP) -g $@
 $(B)/obj/hb/bpf/object.c: $(B)/obj/hb/bpf/holdfast.bpf.o
-	$(call say,GEN,$@)packaging/embed-file bpf $< >$@
-$(B)/obj/hb/bpf/object.o: $(B)/obj/hb/bpf/object.c hb/bpf/object.h
+	$(call say,GEN,$@)packaging/embed-file bpf $< hb_bpf_object >$@
+OBSERVER_BPF := $(B)/obj/cli/service/observer/bpf
+$(OBSERVER_BPF)/object.c: $(OBSERVER_BPF)/writes.bpf.o
+	$(call say,GEN,$@)packaging/embed-file bpf $< writes_bpf_object >$@
+$(B)/obj/hb/bpf/object.o $(OBSERVER_BPF)/object.o: %.o: %.c
 	$(call say,CC,$<)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
 $(B)/lib/libhb-loader.a: $(B)/obj/hb/bpf/object.o
+$(B)/lib/libcli-service-observer.a: $(OBSERVER_BPF)/object.o
 
 # Type information for the core state, which lets a daemon of a different build read that state in a
 # hot restart (lib/startup/btf_migrate.h). The types must be those of the host, with its C library headers,
@@ -189,7 +193,7 @@ $(B)/bin/holdfast-ocf: $(B)/obj/agent/drivers/ocf/main.o $(call lib,agent/driver
 	$(Q)mkdir -p $(@D)/pacemaker; for tool in $(PACEMAKER_TOOLS); do ln -sfn ../$(@F) $(@D)/pacemaker/$$tool; done
 	$(call own_link,$(call pkg,--libs libsystemd jansson))
 $(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) $(addprefix lib/,collect net proc store util varlink) $(CONFIG) $(RESOURCE) fence/run hb/wire $(CORE))
-	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle) $(EXPAT_LIBS) $(ZLIB_LIBS))
+	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle libbpf) $(EXPAT_LIBS) $(ZLIB_LIBS))
 $(B)/bin/holdfast-import: cli/import/holdfast-import # loads its modules from its own directory
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
 $(B)/bin/holdfast-setup: $(B)/obj/cli/setup/main.o $(call lib,cli/setup lib/proxy lib/varlink $(CONFIG) fence/run lib/proc lib/net $(HB) $(CORE) lib/util)
@@ -257,7 +261,7 @@ $(B)/bin/holdfast-sim: $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/*.c) age
 include tests/tests.mk tests/long.mk
 
 # ---- style and tools ----
-SOURCES  := $(wildcard $(foreach d,$(MODULES) disk hb include include/ipc,$(d)/*.[ch]) hb/bpf/*.[ch] tests/*/*.[ch])
+SOURCES  := $(wildcard $(foreach d,$(MODULES) disk hb include include/ipc,$(d)/*.[ch]) hb/bpf/*.[ch] cli/service/observer/bpf/*.[ch] tests/*/*.[ch])
 # The compiler's dependency files do not cover the version, which comes from the command line.
 $(patsubst %.c,$(B)/obj/%.o,$(shell grep -l HOLDFAST_VERSION $(filter %.c,$(SOURCES)) /dev/null)) \
   $(B)/obj/agent/work_form.c: packaging/project.mk

@@ -73,6 +73,7 @@ struct resource_config {
 	bool best_effort_isolation;
 	bool read_only_shares; /* Shared file systems are made read-only for the unit (K24). */
 	bool local_data;       /* The administrator accepts that its data stay behind in a move. */
+	char **local_directories; /* the same for these paths only; NULL-terminated, or NULL */
 	/* Points into `priv` for a floating IP; otherwise NULL. */
 	const struct net_fip_config *fip;
 };
@@ -588,6 +589,8 @@ bool config_is_group_unenforced(const struct config *config, uint16_t group);
  * lease expires (rule W3).
  */
 bool config_group_needs_watchdog(const struct config *config, uint16_t group);
+/* Returns whether the resource is a service whose writes to local files are reported (G16d). */
+bool config_is_observed(const struct config *config, uint16_t resource);
 /* How long both halves of an even split wait for each other before they fence (rule X10). */
 #define CONFIG_FENCE_GRACE_US (3 * USEC_PER_SEC)
 #define CONFIG_OBSTACLE_SIZE  128

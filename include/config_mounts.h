@@ -13,5 +13,7 @@ struct config_mounts {
 struct config_mounts *config_collect_mounts(const struct config *config);
 void config_free_mounts(struct config_mounts **m);
 bool config_path_is_inside(const char *path, const char *outer);
+/* Returns whether `path` is inside `directory`, or is that directory. */
+bool config_path_is_within(const char *path, const char *directory);
 
 #endif

@@ -83,6 +83,7 @@ static void on_event_published(const struct event_record *record, void *userdata
 	failed_start_apply_event(&agent->prereqs.failed_starts, &agent->ctx, &event);
 	restart_check_apply_event(&agent->prereqs.restart, &event);
 	standby_check_apply_event(&agent->prereqs.standby, &event);
+	observer_client_apply_event(&agent->prereqs.observer, &event);
 	network_apply_event(&agent->network, &event);
 	path_monitor_apply_event(&agent->prereqs.storage, &event);
 	status_shm_apply_event(&agent->api, &event, record);

@@ -524,6 +524,7 @@ static void connect_modules_to_context(struct agent *agent)
 	agent->bpf.ctx = agent->ports.ctx = agent->recovery_hooks.ctx = agent->roles.ctx = ctx;
 	agent->prereqs.ctx = agent->prereqs.scan.ctx = agent->prereqs.conflicts.ctx = ctx;
 	agent->prereqs.standby.ctx = ctx;
+	agent->prereqs.observer.ctx = ctx;
 	path_monitor_init(&agent->prereqs.storage, ctx, &agent->prereqs.check_at);
 	agent->prereqs.bpf = agent->prereqs.conflicts.bpf = &agent->bpf;
 	agent->watchdog.ctx = agent->power.ctx = agent->event_log.ctx = ctx;

@@ -6,12 +6,14 @@
 #include "agent/manager/request.h"
 
 #include "include/config_guests.h"
+#include "include/config_mounts.h"
 #include "include/fence_agents.h"
 #include "include/resource_type.h"
 #include "lib/status/command.h"
 #include "lib/util/clock.h"
 #include "lib/util/echo.h"
 
+#include <assert.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -320,6 +322,52 @@ static node_mask find_possible_disk_writers(const struct request_context *req, u
 	return found;
 }
 
+/* The node that has reported the directory may be down, and cannot withdraw its report then. */
+static bool is_moved_or_accepted(const struct config *config, uint16_t group, const char *directory)
+{
+	_cleanup_(config_free_mounts) struct config_mounts *mounts = config_collect_mounts(config);
+
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+
+		if (r->group != group)
+			continue;
+		if (mounts && mounts->path[i] && config_path_is_within(directory, mounts->path[i]))
+			return true;
+		for (char **path = r->local_directories; path && *path; path++)
+			if (config_path_is_within(directory, *path))
+				return true;
+	}
+	return false;
+}
+
+static void collect_unprotected_data(const struct request_context *req)
+{
+	const struct config *config = req->config;
+	struct health_input *health = req->health;
+
+	static_assert(UNPROTECTED_DATA_MAX <= HEALTH_UNPROTECTED_MAX, "each entry must fit");
+	health->n_unprotected = 0;
+	for (size_t i = 0; i < UNPROTECTED_DATA_MAX; i++) {
+		const struct unprotected_data *data = &req->shm->unprotected_data[i];
+		int index = *data->resource ? config_find_resource(config, data->resource) : -1;
+		const struct resource_config *r;
+
+		if (index < 0 || data->node >= config->n_nodes ||
+		    !config_is_observed(config, (uint16_t)index))
+			continue;
+		r = &config->resources[index];
+		if (!is_moved_or_accepted(config, r->group, data->directory))
+			health->unprotected[health->n_unprotected++] =
+				(struct health_unprotected_data){.unit = r->type->get_unit(r),
+								 .directory = data->directory,
+								 .group = r->group,
+								 .node = data->node};
+	}
+	health->observer_limitation =
+		*req->shm->observer_limitation ? req->shm->observer_limitation : NULL;
+}
+
 static bool needs_guest_declaration(const struct request_context *req, uint16_t resource)
 {
 	struct resource_guests guests;
@@ -618,6 +666,7 @@ void health_input_collect(const struct request_context *req)
 	for (uint16_t g = 0; g < facts->n_groups; g++)
 		collect_group_health(req, g);
 	collect_resource_health(req);
+	collect_unprotected_data(req);
 	for (uint16_t m = 0; m < facts->n_monitors; m++)
 		collect_monitor_health(req, m);
 	for (uint8_t i = 0; i < req->config->n_volumes; i++)

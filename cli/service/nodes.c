@@ -318,11 +318,12 @@ bool service_find_data(struct service *s, const char *node)
 	const json_t *entry, *path;
 
 	field_each (entry, s->resolved, "units") {
-		const json_t *found =
-			service_run_step(s, node, field_get_string(entry, "unit"), "find-data",
-					 json_pack("{s:O, s:b}", "mount_points",
-						   json_object_get(s->plan, "mount_points"),
-						   "keep_links", s->chooses_directories));
+		const json_t *found = service_run_step(
+			s, node, field_get_string(entry, "unit"), "find-data",
+			json_pack("{s:O, s:O*, s:b}", "mount_points",
+				  json_object_get(s->plan, "mount_points"), "local_directories",
+				  json_object_get(s->options, "local_directories"), "keep_links",
+				  s->chooses_directories));
 
 		if (!found)
 			return false;
@@ -336,6 +337,10 @@ bool service_find_data(struct service *s, const char *node)
 		field_each (path, found, "data")
 			if (!string_array_contains(s->data, json_string_value(path)))
 				(void)json_array_append_new(s->data, json_deep_copy(path));
+		field_each (path, found, "writable")
+			if (!string_array_contains(s->writable, json_string_value(path)))
+				(void)json_array_append_new(s->writable, json_deep_copy(path));
+		s->runs_as_root |= field_get_bool(found, "runs_as_root");
 	}
 	return true;
 }
@@ -360,6 +365,7 @@ void service_print_data_advice(const struct service *s)
 	json_array_foreach (s->data, i, path) {
 		text_printf(err, "  %s\n", json_string_value(path));
 	}
+	service_print_writable_directories(s, err);
 	fputs("Choose one of these:\n", err);
 	if (s->replicas) {
 		print_replicate_advice(s);

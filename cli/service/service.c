@@ -124,9 +124,9 @@ static void validate_plan(struct service *s)
 /* Prints the plan without the configuration text, which may contain secrets. */
 static enum cli_exit print_json_result(const struct service *s, bool applied, const char *node)
 {
-	static const char *const internal[] = {"text",	       "needs",	    "monitor",
-					       "mount_points", "resources", "stem",
-					       "volume_group", "protected", "best_effort"};
+	static const char *const internal[] = {
+		"text", "needs",	"monitor",   "mount_points", "resources",
+		"stem", "volume_group", "protected", "best_effort",  "only_accepts"};
 	json_t *result = json_deep_copy(s->plan), *volumes = json_array(), *replica;
 	size_t k;
 
@@ -139,6 +139,8 @@ static enum cli_exit print_json_result(const struct service *s, bool applied, co
 				  "directory", json_object_get(replica, "directory")));
 	}
 	(void)json_object_set_new(result, "volumes", volumes);
+	if (s->writable)
+		(void)json_object_set(result, "writable_directories", s->writable);
 	(void)json_object_update_new(result,
 				     json_pack("{s:s, s:b, s:s*, s:O*}", "unit", s->unit, "applied",
 					       applied, "node", node, "local_data", s->data));
@@ -213,8 +215,7 @@ static void print_plan(const struct service *s, FILE *out)
 	field_each (entry, s->resolved, "shared")
 		text_printf(out, "It requires %s, which will not move with it.\n",
 			    json_string_value(entry));
-	for (size_t i = 0; (entry = json_array_get(s->data, i)); i++)
-		text_printf(out, "Each node keeps its own %s.\n", json_string_value(entry));
+	service_print_data(s, out);
 	service_print_replicas(s, out);
 	if (s->joins_group && !field_get_bool(s->plan, "protected"))
 		text_printf(
@@ -250,7 +251,6 @@ static void read_add_options(struct service *s, const struct cli_args *args)
 	bool isolate = cli_has_option(args, "isolate"), clone = cli_has_option(args, "clone");
 
 	s->mount_point = cli_option_value(args, "mount-point");
-	s->local_data = cli_has_option(args, "local-data");
 	s->timeout_us = cli_option_duration_us(s->cli, args, "timeout", START_TIMEOUT_US);
 	if (!disk != !s->mount_point)
 		cli_usage_error(s->cli, "--disk and --mount-point must be given together");
@@ -274,19 +274,38 @@ static void read_add_options(struct service *s, const struct cli_args *args)
 			       isolate ? "isolate"
 			       : clone ? "clone"
 				       : "");
+	service_read_local_data_option(s, cli_option_value(args, "local-data"));
 	if (cli_has_option(args, "no-isolate"))
 		service_forgo_isolation(s, "--no-isolate was given");
 }
 
+static enum cli_exit accept_local_directories(struct service *s, bool dry_run)
+{
+	validate_plan(s);
+	if (!dry_run)
+		service_accept_local_directories(s);
+	if (s->cli->json)
+		return print_json_result(s, !dry_run, NULL);
+	service_print_local_directories(s, s->cli->out);
+	if (dry_run)
+		text_printf(s->cli->out, "All checks passed. Nothing was changed.\n");
+	return CLI_OK;
+}
+
 enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 {
-	struct service s = {.cli = cli, .data = json_array(), .instances = json_array()};
+	struct service s = {.cli = cli,
+			    .data = json_array(),
+			    .writable = json_array(),
+			    .instances = json_array()};
 	FILE *out = cli_progress_stream(cli);
 	size_t preparations;
 
 	read_add_options(&s, args);
 	service_resolve_units(&s, begin_command(&s, args));
 	service_make_plan(&s, "add-service");
+	if (field_get_bool(s.plan, "only_accepts"))
+		return accept_local_directories(&s, cli_has_option(args, "dry-run"));
 	if (s.replicas) {
 		service_plan_replicas(&s, args);
 		service_make_plan(&s, "add-service"); /* now with the directories */

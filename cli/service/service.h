@@ -28,7 +28,7 @@ struct service {
 	const json_t *plan;
 	json_t *check;	 /* the protocol and port of --check, or NULL */
 	bool unchecked;	 /* --check none */
-	bool local_data; /* --local-data */
+	bool local_data; /* --local-data without directories */
 
 	/*
 	 * The directories of --replicate, or NULL. Each is {"directory", "volume", "bytes",
@@ -48,6 +48,8 @@ struct service {
 	const char *running_on; /* the node whose running instance is kept, or NULL */
 	const char *advice;	/* from the application's profile, or NULL */
 	json_t *data;		/* the paths that stay behind when the service moves */
+	json_t *writable;	/* further directories that its accounts can write */
+	bool runs_as_root;
 	/* Each unit on each node, as {"node", "unit", "launcher", "running", "disable", "stop"}. */
 	json_t *instances;
 	unsigned int problems;
@@ -123,6 +125,17 @@ bool service_prepare_nodes(struct service *s);
 /* Enables and starts what was enabled and ran before. The cluster must not manage the units. */
 void service_restore_nodes(const struct service *s);
 bool service_group_has_leak(const struct service *s, const json_t *status);
+
+/* ---- local_data.c ---- */
+
+/* Reads the value of --local-data, or NULL, into s->local_data and s->options. */
+void service_read_local_data_option(struct service *s, const char *value);
+/* Prints the plan's part about the data. The next two functions each print a piece of that. */
+void service_print_data(const struct service *s, FILE *out);
+void service_print_local_directories(const struct service *s, FILE *out);
+void service_print_writable_directories(const struct service *s, FILE *out);
+/* Applies the plan of --local-data=DIR for a protected service. Exits on an error. */
+void service_accept_local_directories(const struct service *s);
 
 /* ---- disk.c ---- */
 

@@ -33,6 +33,7 @@ static const struct {
 	{"unit", unit_step_main},
 	{"containers", container_check_main},
 	{"copy", migrate_copy_main},
+	{"observe", observer_main},
 };
 
 int main(int argc, char **argv)

@@ -91,6 +91,8 @@ int container_check_main(int argc, char **argv);
  * which creates the file system, and otherwise the Unix time at which that pass began.
  */
 int migrate_copy_main(int argc, char **argv);
+/* The subcommand `observe` runs until the daemon ends it (include/ipc/observer.h). */
+int observer_main(int argc, char **argv);
 /*
  * The subcommand `install FILE [CONFIG]` validates FILE and replaces CONFIG with it, provided that
  * no agent is running.

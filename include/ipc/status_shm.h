@@ -153,6 +153,14 @@ struct standby_difference {
 };
 #define STANDBY_DIFFERENCES_MAX 64
 
+/* A directory of a node in which a service has stored data that do not move with it (G16d). */
+struct unprotected_data {
+	char resource[NAME_SIZE]; /* "" if this entry is unused; all other fields are zero then */
+	uint8_t node;
+	char directory[EVENT_TEXT_SIZE];
+};
+#define UNPROTECTED_DATA_MAX 64
+
 #define REPLICA_PROBLEMS_MAX (VOLUMES_MAX * DATABASE_REPLICAS_MAX)
 
 /*
@@ -294,6 +302,8 @@ struct status_shm {
 	int64_t database_behind[VOLUMES_MAX]; /* replication lag in bytes; -1: unknown */
 	struct prereq_message prereq_messages[PREREQ_MESSAGES_MAX];
 	struct standby_difference differences[STANDBY_DIFFERENCES_MAX];
+	struct unprotected_data unprotected_data[UNPROTECTED_DATA_MAX];
+	char observer_limitation[EVENT_TEXT_SIZE]; /* why this node may not see writes, or "" */
 	struct replica_problem replica_problems[REPLICA_PROBLEMS_MAX];
 	struct database_warning database_warnings[DATABASE_WARNINGS_MAX];
 	size_t n_arbiters, n_warnings, n_devices, n_jobs;

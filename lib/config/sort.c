@@ -233,6 +233,11 @@ bool config_path_is_inside(const char *path, const char *outer)
 	return strncmp(path, outer, n) == 0 && path[n] == '/' && path[n + 1];
 }
 
+bool config_path_is_within(const char *path, const char *directory)
+{
+	return strcmp(path, directory) == 0 || config_path_is_inside(path, directory);
+}
+
 static bool resource_depends_on(const struct resource_config *r, uint16_t other)
 {
 	for (uint8_t k = 0; k < r->n_deps; k++)

@@ -568,6 +568,13 @@ static const struct event_info catalogue[] = {
 	 "the standby {node} differs from the owner of group {group}{text}"},
 	{EVENT_STANDBY_MATCHES, EVENT_NOTICE, "standby-matches", {NULL},
 	 "the differences of {node} for group {group} have ended or were accepted{text}"},
+	{EVENT_DATA_UNPROTECTED, EVENT_WARNING, "data-unprotected", {NULL},
+	 "resource {resource} has stored data on {node} that stay behind in a move{text}"},
+	{EVENT_DATA_UNPROTECTED_ENDED, EVENT_NOTICE, "data-unprotected-ended", {NULL},
+	 "local data of resource {resource} on {node} were moved, accepted or removed{text}"},
+	{EVENT_CACHE_ASSUMED, EVENT_NOTICE, "cache-assumed", {NULL},
+	 "resource {resource} writes files on {node} that stay behind in a move, and are taken for "
+	 "a cache or a log{text}"},
 	{EVENT_REQUEST_RECEIVED, EVENT_NOTICE, "request-received",
 	 {"request kind", "request number",
 	  "index of the resource or monitor, timeout multiplier, or configuration hash"},

@@ -79,6 +79,9 @@ static void print_options(const char *command, const struct cli_option *option)
 							       : " VALUE";
 
 		printf("%s: --%s%s\n", command, option->name, value);
+		/* An option may gain an optional value, because it still works without one. */
+		if (option->argument && *option->argument == '=')
+			printf("%s: --%s\n", command, option->name);
 		if (option->letter)
 			printf("%s: -%c is --%s\n", command, option->letter, option->name);
 	}

@@ -86,6 +86,16 @@ TEST(isolated_service_cannot_write_to_disks_or_shares)
 	assert_has(text, "depends = [ \"hf-test-ip\", \"hf-test-disk\" ];");
 }
 
+TEST(accepted_directories_are_added_to_the_earlier_ones)
+{
+	const char *text =
+		plan("add-service", WITH_WATCHDOG, ADDRESS ", 'local_directories': ['/srv/a']");
+
+	text = plan("add-service", text, "'local_directories': ['/srv/b c', '/srv/a']");
+	assert_has(text, "local_directories = [ \"/srv/a\", \"/srv/b c\" ];");
+	assert_has(plan("add-service", text, "'local_directories': ['/srv/a/../b']"), "NotChanged");
+}
+
 TEST(service_that_must_run_only_once_needs_more_than_an_arbiter)
 {
 	static const char *const refused[] = {ADDRESS ", 'mode': 'isolate'", ADDRESS ", " DISK,

@@ -444,6 +444,9 @@ void status_shm_write(struct api *api, bool changing)
 	b->events_lost = store_count_lost_events(api->store);
 	memcpy(b->prereq_messages, api->prereqs->messages, sizeof b->prereq_messages);
 	memcpy(b->differences, api->prereqs->standby.differences, sizeof b->differences);
+	memcpy(b->unprotected_data, api->prereqs->observer.directories, sizeof b->unprotected_data);
+	memcpy(b->observer_limitation, api->prereqs->observer.limitation,
+	       sizeof b->observer_limitation);
 	memcpy(b->script_needs_guests, api->prereqs->scan.script_needs_guests,
 	       sizeof b->script_needs_guests);
 	status_shm_track_qdisk_absence(api, now);

@@ -530,6 +530,7 @@ void prereq_check_all(struct prereqs *prereqs)
 	prereq_scan_start_if_due(&prereqs->scan, now);
 	restart_check_start_if_due(&prereqs->restart, now);
 	standby_check_start_if_due(&prereqs->standby, now);
+	observer_client_update(&prereqs->observer, now);
 	path_monitor_update(&prereqs->storage, now);
 	conflicts_scan_local(&prereqs->conflicts);
 	for (uint16_t g = 0; g < prereqs->ctx->config->n_groups; g++)
@@ -553,6 +554,7 @@ void prereq_replay_events(struct prereqs *prereqs, struct store *store)
 		failed_start_apply_event(&prereqs->failed_starts, prereqs->ctx, &event);
 		restart_check_apply_event(&prereqs->restart, &event);
 		standby_check_apply_event(&prereqs->standby, &event);
+		observer_client_apply_event(&prereqs->observer, &event);
 		path_monitor_apply_event(&prereqs->storage, &event);
 	}
 }
@@ -565,6 +567,7 @@ void prereq_reset_for_reload(struct prereqs *prereqs)
 	prereqs->reported = false;
 	failed_start_reload(&prereqs->failed_starts, prereqs->ctx->config);
 	standby_check_reload(&prereqs->standby);
+	observer_client_reload(&prereqs->observer);
 	conflicts_reload(&prereqs->conflicts);
 	path_monitor_reload(&prereqs->storage);
 	memset(prereqs->scan.text, 0, sizeof prereqs->scan.text);

@@ -11,6 +11,7 @@
 #include "agent/daemon/node/bgp_client.h"
 #include "agent/daemon/node/bpf.h"
 #include "agent/daemon/node/failed_start.h"
+#include "agent/daemon/node/observer_client.h"
 #include "agent/daemon/node/prereq_client.h"
 #include "agent/daemon/node/restart_check.h"
 #include "agent/daemon/node/standby_check.h"
@@ -41,6 +42,7 @@ struct prereqs {
 	struct prereq_scan scan;
 	struct restart_check restart;
 	struct standby_check standby;
+	struct observer_client observer;
 	struct failed_starts failed_starts;
 	struct path_monitor storage;
 	struct address_conflicts conflicts;

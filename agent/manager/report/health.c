@@ -921,6 +921,45 @@ static void check_standby_differences(const struct health_input *input,
 				   input->nodes[n].name, g->name, g->difference[n], g->name);
 }
 
+/* A truncated command would name another directory, so the longer remedy must fit. */
+static void check_unprotected_directory(const struct health_input *input,
+					const struct health_unprotected_data *data,
+					struct health_report *report)
+{
+	static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+				    "0123456789/._-@:+";
+	const char *quote = data->directory[strspn(data->directory, plain)] ? "'" : "";
+	const char *group = input->groups[data->group].name;
+	char message[HEALTH_TEXT_SIZE], word[HEALTH_TEXT_SIZE], text[4 * HEALTH_TEXT_SIZE];
+
+	health_format(word, "%s%s%s", quote, data->directory, quote);
+	health_format(message, "group %s has data in %s on %s, which stay behind when it moves",
+		      group, word, input->nodes[data->node].name);
+	(void)snprintf(text, sizeof text,
+		       "%s\nTo move them to its storage: holdfast service add %s --data %s; to "
+		       "accept that: holdfast service add %s --local-data=%s",
+		       message, data->unit, word, data->unit, word);
+	if (strlen(text) + 1 >= HEALTH_TEXT_SIZE)
+		(void)snprintf(text, sizeof text,
+			       "%s\nRun 'holdfast service add %s' with --data DIR to move them, or "
+			       "with --local-data=DIR to accept that",
+			       message, data->unit);
+	health_add(report, PROBLEM_DATA_UNPROTECTED, group, "%s", text);
+}
+
+static void check_observed_writes(const struct health_input *input, struct health_report *report)
+{
+	const char *self = input->nodes[input->self].name;
+
+	for (uint8_t i = 0; i < input->n_unprotected; i++)
+		check_unprotected_directory(input, &input->unprotected[i], report);
+	if (input->observer_limitation)
+		health_add(report, PROBLEM_WRITES_UNOBSERVED, self,
+			   "%s may not notice data that its services store outside their groups' "
+			   "disks: %s",
+			   self, input->observer_limitation);
+}
+
 static void format_headline(const struct health_input *input, struct health_report *report)
 {
 	static const char *const caveats[HEALTH_LEVEL_COUNT_] = {
@@ -1005,6 +1044,7 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 		check_always_running_agent(&input->groups[g], ret);
 		check_undeclared_guest(&input->groups[g], ret);
 	}
+	check_observed_writes(input, ret);
 	health_check_storage(input, ret);
 	health_check_fencing(input, ret);
 	check_all_monitors(input, ret);

@@ -57,6 +57,14 @@ struct health_problem {
 /* No type has more objects than the monitors. */
 #define HEALTH_PROBLEMS_MAX ((size_t)PROBLEM_COUNT_ * MONITORS_MAX)
 
+/* A directory in which a service has stored data that do not move with it (G16d). */
+struct health_unprotected_data {
+	const char *unit, *directory;
+	uint16_t group;
+	uint8_t node;
+};
+#define HEALTH_UNPROTECTED_MAX 64
+
 struct health_node {
 	const char *pool_warning; /* Says how full its thin pool is, if nearly full; or NULL. */
 	char name[NAME_SIZE];
@@ -292,6 +300,10 @@ struct health_input {
 	uint16_t n_groups;
 	uint16_t n_monitors;
 	uint8_t n_volumes;
+	/* Why this node may not see what its services write (G16d), or NULL. */
+	const char *observer_limitation;
+	uint8_t n_unprotected;
+	struct health_unprotected_data unprotected[HEALTH_UNPROTECTED_MAX];
 	struct health_node nodes[NODES_MAX];
 	struct health_group groups[GROUPS_MAX];
 	struct health_monitor monitors[MONITORS_MAX];

@@ -86,14 +86,34 @@ json_t *unit_resolve(const json_t *names);
 bool application_run(const json_t *command, const char *user, uint64_t timeout_us, bool with_errors,
 		     char **ret_output);
 
+/* ---- paths.c: a pattern or a directory also matches everything below it ---- */
+
+/* `patterns` has shell wildcards, and ends with NULL. */
+bool application_matches_any(const char *path, const char *const *patterns);
+/* Returns whether the profile's list `key` matches the path. `profile` may be NULL. */
+bool profile_lists_path(const json_t *profile, const char *key, const char *path);
+/* The file system hierarchy standard says that such a file holds no data. */
+bool application_is_log_or_runtime_file(const char *path);
+/* The name suggests a cache or a log, which proves nothing. */
+bool application_looks_disposable(const char *path);
+/* Returns whether this very directory is one that many programs share, such as /var/lib. */
+bool application_is_common_directory(const char *path);
+
 /* ---- data.c ---- */
 
+/* Arrays of directories, which the caller owns. */
+struct application_data {
+	json_t *found;	   /* The unit keeps data there. */
+	json_t *writable;  /* further directories that one of its accounts can write */
+	bool runs_as_root; /* One of its processes does, or will. */
+};
+
 /*
- * Returns the directories in which the unit keeps data on this node, except those on the file
- * systems that the input's "mount_points" names. With "keep_links", it resolves no links. `profile`
- * may be NULL.
+ * Looks for the unit's data on this node, except in the "mount_points" and "local_directories" of
+ * the input. With "keep_links", it resolves no links. `profile` may be NULL.
  */
-json_t *application_find_data(const char *unit, const json_t *profile, const json_t *input);
+struct application_data application_find_data(const char *unit, const json_t *profile,
+					      const json_t *input);
 
 bool application_is_mount_point(const char *path);
 /* Ends the name of a directory whose data were moved to a volume. */

@@ -8,8 +8,9 @@
 #include "lib/util/file.h"
 
 #include <fcntl.h>
-#include <fnmatch.h>
+#include <fts.h>
 #include <glob.h>
+#include <grp.h>
 #include <limits.h>
 #include <linux/magic.h>
 #include <pwd.h>
@@ -18,6 +19,10 @@
 #include <sys/vfs.h>
 
 #define FINDINGS_MAX	      16
+#define UIDS_MAX	      16
+#define GROUPS_OF_ACCOUNT_MAX 64
+#define SURVEY_DEPTH_MAX      5
+#define SURVEY_ENTRIES_MAX    200000
 #define COMMAND_TIMEOUT_US    (20 * USEC_PER_SEC)
 #define UID_NOBODY	      65534
 #define ANONYMOUS_NAME_LENGTH 64
@@ -29,16 +34,14 @@
 	"rpm -qlf \"$1\""
 
 struct search {
-	const json_t *profile, *mount_points;
+	const json_t *profile;
+	const json_t *exempt; /* the group's mount points, and the directories accepted as local */
 	json_t *found;
-	json_t *uids;	  /* of the service's accounts, except root and nobody, as keys */
+	uid_t uids[UIDS_MAX]; /* of the service's accounts, except root and nobody */
+	size_t n_uids;
+	bool runs_as_root;
 	bool keeps_links; /* A finding is the name that was found, instead of its target. */
 };
-
-static bool is_within(const char *path, const char *directory)
-{
-	return strcmp(path, directory) == 0 || config_path_is_inside(path, directory);
-}
 
 bool application_is_mount_point(const char *path)
 {
@@ -47,27 +50,16 @@ bool application_is_mount_point(const char *path)
 	return statx(AT_FDCWD, path, 0, 0, &st) == 0 && st.stx_attributes & STATX_ATTR_MOUNT_ROOT;
 }
 
-static bool matches_any(const char *path, const char *const *patterns)
-{
-	while (*patterns && fnmatch(*patterns, path, FNM_LEADING_DIR) != 0)
-		patterns++;
-	return *patterns;
-}
-
 /* Logs, caches and configuration are not data, unless the profile says so. */
 static bool may_be_data(const struct search *s, const char *path)
 {
-	static const char *const others[] = {"/dev",	 "/etc",      "/proc",	    "/run",
-					     "/sys",	 "/tmp",      "/var/cache", "/var/log",
-					     "/var/tmp", "/var/lock", "*/log",	    "*/logs",
-					     "*.log",	 "*.pid",     "*.lock",	    NULL};
-	const json_t *other;
-
-	field_each (other, s->profile, "not_data")
-		if (matches_any(path, (const char *[]){json_string_value(other), NULL}))
-			return false;
-	return strcmp(path, "/") != 0 && !strstr(path, ORIGINAL_SUFFIX) &&
-	       !matches_any(path, others);
+	if (strcmp(path, "/") == 0 || config_path_is_within(path, "/etc") ||
+	    strstr(path, ORIGINAL_SUFFIX))
+		return false;
+	if (application_is_log_or_runtime_file(path) || application_looks_disposable(path))
+		return false;
+	return !profile_lists_path(s->profile, "not_data", path) &&
+	       !profile_lists_path(s->profile, "caches", path);
 }
 
 /* `file` is on a disk of the group, on a file system that all nodes share, or only in memory. */
@@ -85,7 +77,7 @@ static bool cannot_stay_behind(const struct search *s, const char *file)
 	for (size_t i = 0; i < sizeof types / sizeof *types; i++)
 		if ((uint32_t)fs.f_type == types[i])
 			return true;
-	field_each (point, s->mount_points, "paths")
+	for (size_t i = 0; (point = json_array_get(s->exempt, i)); i++)
 		if (statx(AT_FDCWD, json_string_value(point), 0, 0, &disk) == 0 &&
 		    disk.stx_attributes & STATX_ATTR_MOUNT_ROOT &&
 		    disk.stx_dev_major == st.stx_dev_major &&
@@ -101,13 +93,13 @@ static enum relation relate_to_disks(const struct search *s, const char *path)
 	enum relation relation = APART;
 	const json_t *point;
 
-	field_each (point, s->mount_points, "paths") {
+	for (size_t i = 0; (point = json_array_get(s->exempt, i)); i++) {
 		_cleanup_free_ char *real = realpath(json_string_value(point), NULL);
 		const char *disk = real ?: json_string_value(point);
 
-		if (is_within(path, disk))
+		if (config_path_is_within(path, disk))
 			return ON_DISK;
-		if (is_within(disk, path))
+		if (config_path_is_within(disk, path))
 			relation = ABOVE_DISK;
 	}
 	return relation;
@@ -119,9 +111,9 @@ static void record_finding(struct search *s, const char *path)
 	for (size_t i = json_array_size(s->found); i-- > 0;) {
 		const char *other = json_string_value(json_array_get(s->found, i));
 
-		if (is_within(path, other))
+		if (config_path_is_within(path, other))
 			return;
-		if (is_within(other, path))
+		if (config_path_is_within(other, path))
 			(void)json_array_remove(s->found, i);
 	}
 	if (json_array_size(s->found) < FINDINGS_MAX)
@@ -131,14 +123,11 @@ static void record_finding(struct search *s, const char *path)
 /* A server usually creates further files beside one of its own, so their directory counts. */
 static void record_file(struct search *s, char *path)
 {
-	static const char *const general[] = {"", "/home", "/opt", "/srv", "/var", "/var/lib"};
 	char *slash = strrchr(path, '/');
 
 	*slash = '\0';
-	for (size_t i = 0; i < sizeof general / sizeof *general; i++)
-		if (strcmp(path, general[i]) == 0)
-			*slash = '/';
-	if (relate_to_disks(s, path) == ABOVE_DISK)
+	if (!*path || application_is_common_directory(path) ||
+	    relate_to_disks(s, path) == ABOVE_DISK)
 		*slash = '/';
 	if (relate_to_disks(s, path) != ON_DISK)
 		record_finding(s, path);
@@ -158,13 +147,13 @@ static void add_path(struct search *s, const char *name, /* NOLINT(misc-no-recur
 
 	if (!path || (source == GUESSED && !may_be_data(s, path)) || cannot_stay_behind(s, path))
 		return;
-	if (s->keeps_links && !is_within(name, "/proc")) {
+	if (s->keeps_links && !config_path_is_within(name, "/proc")) {
 		free(path);
 		path = check_alloc(strdup(name));
 	}
 	(void)snprintf(entries, sizeof entries, "%s/*", path);
 	if (source == CERTAIN && stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
-	    !is_within(path, "/etc"))
+	    !config_path_is_within(path, "/etc"))
 		record_file(s, path);
 	else if (relate_to_disks(s, path) == APART)
 		record_finding(s, path);
@@ -205,43 +194,108 @@ static void add_from_profile(struct search *s)
 
 /* ---- accounts ---- */
 
+static bool is_account_of_service(const struct search *s, uid_t uid)
+{
+	for (size_t i = 0; i < s->n_uids; i++)
+		if (s->uids[i] == uid)
+			return true;
+	return false;
+}
+
 static void add_account(struct search *s, uid_t uid)
 {
-	char key[16];
-
-	(void)snprintf(key, sizeof key, "%u", uid);
-	if (uid != 0 && uid != UID_NOBODY)
-		(void)json_object_set_new(s->uids, key, json_integer(uid));
+	if (uid == 0)
+		s->runs_as_root = true;
+	else if (uid != UID_NOBODY && !is_account_of_service(s, uid) && s->n_uids < UIDS_MAX)
+		s->uids[s->n_uids++] = uid;
 }
 
 static void add_if_owned(struct search *s, const char *path)
 {
 	struct stat st;
-	char key[16];
 
-	if (stat(path, &st) < 0 || !S_ISDIR(st.st_mode))
-		return;
-	(void)snprintf(key, sizeof key, "%u", st.st_uid);
-	if (json_object_get(s->uids, key))
+	if (stat(path, &st) == 0 && S_ISDIR(st.st_mode) && is_account_of_service(s, st.st_uid))
 		add_path(s, path, GUESSED);
 }
 
 static void add_from_accounts(struct search *s)
 {
 	_cleanup_(globfree) glob_t paths = {0};
-	const char *key;
-	json_t *uid;
 
-	json_object_foreach (s->uids, key, uid) {
-		const struct passwd *account = getpwuid((uid_t)json_integer_value(uid));
+	for (size_t i = 0; i < s->n_uids; i++) {
+		const struct passwd *account = getpwuid(s->uids[i]);
 
 		if (account)
 			add_if_owned(s, account->pw_dir);
 	}
-	if (json_object_size(s->uids))
+	if (s->n_uids)
 		(void)glob(STATE_DIRECTORIES "/*", GLOB_BRACE, NULL, &paths);
 	for (size_t i = 0; i < paths.gl_pathc; i++)
 		add_if_owned(s, paths.gl_pathv[i]);
+}
+
+static bool is_group_of_service(const struct search *s, gid_t gid)
+{
+	for (size_t i = 0; i < s->n_uids; i++) {
+		const struct passwd *account = getpwuid(s->uids[i]);
+		gid_t groups[GROUPS_OF_ACCOUNT_MAX];
+		int n = GROUPS_OF_ACCOUNT_MAX;
+
+		if (!account || getgrouplist(account->pw_name, account->pw_gid, groups, &n) < 0)
+			continue;
+		for (int k = 0; k < n; k++)
+			if (groups[k] == gid)
+				return true;
+	}
+	return false;
+}
+
+/* Nothing in such a directory needs to be mentioned as writable. */
+static bool is_accounted_for(const struct search *s, const char *path)
+{
+	for (size_t i = 0; i < json_array_size(s->found); i++)
+		if (config_path_is_within(path, json_string_value(json_array_get(s->found, i))))
+			return true;
+	return application_is_log_or_runtime_file(path) || strstr(path, ORIGINAL_SUFFIX) ||
+	       profile_lists_path(s->profile, "caches", path) ||
+	       relate_to_disks(s, path) == ON_DISK || cannot_stay_behind(s, path);
+}
+
+/* Goes by owners and modes, and follows no link. */
+static json_t *list_writable_directories(const struct search *s)
+{
+	char *roots[] = {(char[]){"/var"},
+			 (char[]){"/srv"},
+			 (char[]){"/opt"},
+			 (char[]){"/etc"},
+			 (char[]){"/usr/local"},
+			 (char[]){"/home"},
+			 NULL};
+	FTS *walk =
+		s->n_uids ? fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR | FTS_NOSTAT, NULL) : NULL;
+	json_t *writable = check_alloc(json_array());
+	FTSENT *entry;
+
+	for (size_t n = 0; walk && n < SURVEY_ENTRIES_MAX && (entry = fts_read(walk)); n++) {
+		const char *path = entry->fts_path;
+		struct stat st;
+
+		if (entry->fts_info != FTS_D)
+			continue;
+		if (entry->fts_level == SURVEY_DEPTH_MAX)
+			(void)fts_set(walk, entry, FTS_SKIP);
+		if (is_accounted_for(s, path) || lstat(path, &st) < 0) {
+			(void)fts_set(walk, entry, FTS_SKIP);
+		} else if (is_account_of_service(s, st.st_uid) ||
+			   (st.st_mode & S_IWGRP && is_group_of_service(s, st.st_gid))) {
+			if (json_array_size(writable) < FINDINGS_MAX)
+				(void)json_array_append_new(writable, status_string_to_json(path));
+			(void)fts_set(walk, entry, FTS_SKIP);
+		}
+	}
+	if (walk)
+		(void)fts_close(walk);
+	return writable;
 }
 
 /* ---- processes ---- */
@@ -308,6 +362,8 @@ static void add_from_unit(struct search *s, const char *unit)
 
 	if (account)
 		add_account(s, account->pw_uid);
+	else if (!*user && !unit_is_running(unit))
+		s->runs_as_root = true;
 	add_if_owned(s, directory + strspn(directory, "!"));
 	add_from_setting(s, unit, "StateDirectory", "/var/lib/");
 	add_from_setting(s, unit, "ReadWritePaths", "");
@@ -328,11 +384,11 @@ static void add_from_package(struct search *s, const char *unit)
 	_cleanup_free_ char *output = NULL;
 	const char *line;
 
-	if (!command || !*file || is_within(file, "/etc/systemd") ||
+	if (!command || !*file || config_path_is_within(file, "/etc/systemd") ||
 	    !application_run(command, "nobody", COMMAND_TIMEOUT_US, false, &output))
 		return;
 	for (char *rest = output; (line = strsep(&rest, "\n"));)
-		if (matches_any(line, state) && !matches_any(line, common))
+		if (application_matches_any(line, state) && !application_matches_any(line, common))
 			add_path(s, line, GUESSED);
 }
 
@@ -370,28 +426,30 @@ static void add_from_containers(struct search *s, const char *unit)
 	}
 }
 
-json_t *application_find_data(const char *unit, const json_t *profile, const json_t *input)
+struct application_data application_find_data(const char *unit, const json_t *profile,
+					      const json_t *input)
 {
-	json_auto_t *points = json_pack("{s:O?}", "paths", json_object_get(input, "mount_points"));
-	json_auto_t *uids = json_object();
-	json_auto_t *pids = unit_list_processes(unit);
-	struct search s = {profile, points, check_alloc(json_array()), uids,
-			   field_get_bool(input, "keep_links")};
-	json_t *pid;
-	size_t i;
+	json_auto_t *exempt = check_alloc(json_array()), *pids = unit_list_processes(unit);
+	struct search s = {.profile = profile,
+			   .exempt = exempt,
+			   .found = check_alloc(json_array()),
+			   .keeps_links = field_get_bool(input, "keep_links")};
 
+	(void)json_array_extend(exempt, json_object_get(input, "mount_points"));
+	(void)json_array_extend(exempt, json_object_get(input, "local_directories"));
 	add_from_profile(&s);
 	/* The open files of such a unit are the engine's own, or have paths inside a container. */
 	if (container_is_engine_unit(unit)) {
 		add_from_containers(&s, unit);
-		return s.found;
+	} else {
+		add_from_unit(&s, unit);
+		if (!profile)
+			add_from_package(&s, unit);
+		for (size_t i = 0; i < json_array_size(pids); i++)
+			add_from_process(&s, (pid_t)json_integer_value(json_array_get(pids, i)));
+		add_from_accounts(&s);
 	}
-	add_from_unit(&s, unit);
-	if (!profile)
-		add_from_package(&s, unit);
-	json_array_foreach (pids, i, pid) {
-		add_from_process(&s, (pid_t)json_integer_value(pid));
-	}
-	add_from_accounts(&s);
-	return s.found;
+	return (struct application_data){.found = s.found,
+					 .writable = list_writable_directories(&s),
+					 .runs_as_root = s.runs_as_root};
 }

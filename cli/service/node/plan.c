@@ -201,6 +201,24 @@ static void print_dependencies(const struct service *s, const json_t *unit, FILE
 		confwrite_print(out, " ];");
 }
 
+/* Prints the key local_directories with the paths of `unit`, which may be NULL, and the input. */
+static void print_local_directories(const struct service *s, const struct resource_config *unit,
+				    FILE *out)
+{
+	json_auto_t *paths = json_array();
+	const json_t *path;
+
+	for (char **old = unit ? unit->local_directories : NULL; old && *old; old++)
+		(void)json_array_append_new(paths, json_string(*old));
+	field_each (path, s->input, "local_directories")
+		if (!string_array_contains(paths, json_string_value(path)))
+			(void)json_array_append_new(paths, json_deep_copy(path));
+	for (size_t i = 0; (path = json_array_get(paths, i)); i++)
+		confwrite_print(out, i ? ", \"%s\"" : "local_directories = [ \"%s\"",
+				json_string_value(path));
+	confwrite_print(out, " ]; ");
+}
+
 static void print_unit(const struct service *s, const json_t *unit, enum mode mode, FILE *out)
 {
 	const char *id = field_get_string(unit, "unit");
@@ -216,6 +234,10 @@ static void print_unit(const struct service *s, const json_t *unit, enum mode mo
 		confwrite_print(out, " read_only_shares = true;");
 	if (s->local_data && strcmp(id, s->unit) == 0)
 		confwrite_print(out, " local_data = true;");
+	if (json_object_get(s->input, "local_directories") && strcmp(id, s->unit) == 0) {
+		confwrite_print(out, "\n\t\t  ");
+		print_local_directories(s, NULL, out);
+	}
 	if (mode == MODE_CLONE)
 		confwrite_print(out, " clone = true;");
 	else
@@ -584,6 +606,28 @@ static json_t *plan_replication(struct service *s, const struct resource_config 
 	return plan;
 }
 
+/* Plans --local-data=DIR for a service that the cluster already runs. */
+static json_t *plan_acceptance(struct service *s, const struct resource_config *unit)
+{
+	_cleanup_free_ char *setting = NULL, *text = NULL;
+	struct config *next = NULL;
+	json_t *plan;
+	size_t size;
+	FILE *out = check_alloc(open_memstream(&setting, &size));
+
+	print_local_directories(s, unit, out);
+	(void)check_alloc(fclose(out) == 0 ? setting : NULL);
+	text = config_text_replace_key(s->text, s->config->groups[unit->group].name, unit->name,
+				       "local_directories", setting);
+	(void)snprintf(s->errmsg, sizeof s->errmsg, "its entries were not found in the file");
+	if (!text || edit_parse_config(text, &next, s->errmsg) < 0)
+		return make_error("NotChanged", status_string_to_json(s->errmsg));
+	plan = describe_plan(next, s->unit, text);
+	(void)config_free(next);
+	(void)json_object_set_new(plan, "only_accepts", json_true());
+	return plan;
+}
+
 /*
  * Returns the plan with best-effort isolation if that lets the group be parked (K26), and otherwise
  * `plain`. Takes ownership of `plain`.
@@ -613,6 +657,8 @@ static json_t *plan_addition(struct service *s, const char *wanted)
 
 	if (json_object_get(s->input, "replicas") && find_unit(s->config, s->unit))
 		return plan_replication(s, find_unit(s->config, s->unit));
+	if (json_object_get(s->input, "local_directories") && find_unit(s->config, s->unit))
+		return plan_acceptance(s, find_unit(s->config, s->unit));
 	field_each (unit, s->input, "units") {
 		const char *id = field_get_string(unit, "unit");
 		const struct resource_config *existing = find_unit(s->config, id);

@@ -24,23 +24,15 @@ struct profile_key {
 };
 
 static const struct profile_key profile_keys[] = {
-	{"units", NAMES},
-	{"data", PATHS},
-	{"data_command", COMMAND},
-	{"not_data", PATHS},
-	{"check", CHECK},
-	{"no_isolation", TEXT},
-	{"advice", TEXT},
-	{"title", TEXT},
-	{"arguments", TEXT},
-	{"unsynced", TEXT},
-	{"limits", TEXT},
-	{"configuration", PATHS},
-	{"not_configuration", PATHS},
-	{"packages", NAMES},
-	{"test", COMMAND},
-	{"rhel", VARIANT},
-	{0},
+	{"units", NAMES},	   {"data", PATHS},
+	{"data_command", COMMAND}, {"not_data", PATHS},
+	{"caches", PATHS},	   {"check", CHECK},
+	{"no_isolation", TEXT},	   {"advice", TEXT},
+	{"title", TEXT},	   {"arguments", TEXT},
+	{"unsynced", TEXT},	   {"limits", TEXT},
+	{"configuration", PATHS},  {"not_configuration", PATHS},
+	{"packages", NAMES},	   {"test", COMMAND},
+	{"rhel", VARIANT},	   {0},
 };
 static const struct profile_key check_keys[] = {
 	{"protocol", PROTOCOL},	 {"port", PORT},	   {"send", DIALOG_TEXT},

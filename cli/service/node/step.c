@@ -151,6 +151,15 @@ static json_t *read_journal(const char *unit, json_int_t seconds)
 			 "lines", lines);
 }
 
+static json_t *find_data(const char *unit, const json_t *profile, const json_t *input)
+{
+	struct application_data data = application_find_data(unit, profile, input);
+
+	return json_pack("{s:o, s:o, s:b, s:o*}", "data", data.found, "writable", data.writable,
+			 "runs_as_root", data.runs_as_root, "restart_policy",
+			 container_find_restart_policy(unit));
+}
+
 static json_t *run_step(const json_t *parameters)
 {
 	const char *unit = field_get_string(parameters, "unit");
@@ -180,8 +189,7 @@ static json_t *run_step(const json_t *parameters)
 		return standby_run_step(unit, step, parameters);
 	profile = profile_find(unit, false);
 	if (strcmp(step, "find-data") == 0)
-		return json_pack("{s:o, s:o*}", "data", application_find_data(unit, profile, input),
-				 "restart_policy", container_find_restart_policy(unit));
+		return find_data(unit, profile, input);
 	return strcmp(step, "find-check") == 0 ? application_find_check(unit, profile, input)
 					       : migrate_run_step(unit, step, input);
 }

@@ -3,11 +3,31 @@
 #include "include/resource_type.h"
 #include "lib/config/resource/nfs.h"
 
+#include <fnmatch.h>
 #include <string.h>
+
+#define LOCAL_DIRECTORIES_MAX 64
 
 struct unit_priv {
 	char *unit; /* the unit's name, such as "nginx.service" */
 };
+
+static int parse_directory(const struct config_slot *slot, const char *text,
+			   struct config_errmsg *errmsg)
+{
+	/* The kernel reports paths in this form, and no other would ever match. */
+	if (*text != '/' || fnmatch("@(?*/|*//*|*/.?(.)?(/*))", text, FNM_EXTMATCH) == 0)
+		return config_set_errmsg(errmsg, "must be a full path without \".\", \"..\" "
+						 "or a slash at the end");
+	return config_append_string(slot, text);
+}
+
+static const struct config_type config_type_directories = {
+	.expect = "a list such as [ \"/var/lib/shop/thumbnails\" ]",
+	.kinds = KIND_STRING | KIND_LIST,
+	.parse = parse_directory,
+	.print = config_print_string_list,
+	.free = config_free_string_list};
 
 /* clang-format off */
 static const struct config_key keys[] = {
@@ -20,6 +40,8 @@ static const struct config_key keys[] = {
 	 .default_value = "false"},
 	{KEY("local_data", bool), AT(resource_config, local_data), .live = true,
 	 .default_value = "false"},
+	{KEY("local_directories", directories), AT(resource_config, local_directories),
+	 .max = LOCAL_DIRECTORIES_MAX, .live = true},
 	RESOURCE_CLONE_KEY,
 	RESOURCE_VERIFY_STOP,
 	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(24), "90s"),
@@ -37,6 +59,18 @@ static bool is_service_unit(const char *unit)
 	const char *end = strrchr(unit, '.');
 
 	return !end || strcmp(end, ".service") == 0;
+}
+
+bool config_is_observed(const struct config *config, uint16_t resource)
+{
+	const struct resource_config *r = &config->resources[resource];
+
+	if (r->type != &resource_systemd || r->everywhere || !is_service_unit(get_unit(r)))
+		return false;
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (config->resources[i].group == r->group && config->resources[i].local_data)
+			return false;
+	return true;
 }
 
 static void check_unit_config(const struct config *config, uint16_t index,

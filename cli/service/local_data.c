@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* `holdfast service add`: the directories that do not move with the service. */
+#include "cli/commands/config.h"
+#include "cli/service/service.h"
+#include "cli/text.h"
+#include "include/status.h"
+
+#include <string.h>
+
+void service_read_local_data_option(struct service *s, const char *value)
+{
+	_cleanup_free_ char *list = NULL;
+	json_t *directories;
+
+	s->local_data = value && !*value;
+	if (!value || !*value)
+		return;
+	list = strdup(value);
+	directories = json_array();
+	for (char *rest = list, *path; (path = strsep(&rest, ","));) {
+		size_t length = strlen(path);
+
+		while (length > 1 && path[length - 1] == '/')
+			path[--length] = '\0';
+		if (*path != '/' || json_array_append_new(directories, json_string(path)) < 0)
+			cli_usage_error(s->cli, "--local-data needs full paths in UTF-8, not '%s'",
+					path);
+	}
+	(void)json_object_set_new(s->options, "local_directories", directories);
+}
+
+void service_print_local_directories(const struct service *s, FILE *out)
+{
+	const json_t *path;
+
+	field_each (path, s->options, "local_directories")
+		text_printf(out, "Each node keeps its own %s.\n", json_string_value(path));
+}
+
+void service_print_writable_directories(const struct service *s, FILE *out)
+{
+	if (s->local_data || field_equals(s->plan, "protection", "clone"))
+		return;
+	for (size_t i = 0; i < json_array_size(s->writable); i++) {
+		const char *path = json_string_value(json_array_get(s->writable, i));
+
+		if (!string_array_contains(s->data, path))
+			text_printf(out, "It can also write to %s, which will not move with it.\n",
+				    path);
+	}
+	if (s->runs_as_root)
+		fputs("It has processes of root, which can write anywhere.\n", out);
+	fputs("The list of its data can be incomplete. The status will report other directories\n"
+	      "in which it stores files. Add one with --data DIR, or exclude one with\n"
+	      "--local-data=DIR.\n",
+	      out);
+}
+
+void service_print_data(const struct service *s, FILE *out)
+{
+	const json_t *path;
+
+	field_each (path, s->plan, "mount_points")
+		text_printf(out, "The data in %s will move with it.\n", json_string_value(path));
+	for (size_t i = 0; (path = json_array_get(s->data, i)); i++)
+		text_printf(out, "Each node keeps its own %s.\n", json_string_value(path));
+	service_print_local_directories(s, out);
+	service_print_writable_directories(s, out);
+}
+
+void service_accept_local_directories(const struct service *s)
+{
+	struct cli *cli = s->cli;
+
+	if (!service_is_config_active(cli, s->old_text))
+		cli_fail_exit(cli, CLI_FAILED, "Conflict",
+			      "the configuration has changed meanwhile. Repeat this command");
+	if (!field_equals(s->plan, "text", s->old_text) &&
+	    !service_apply_text(cli, field_get_string(s->plan, "text"), NULL, PRINT_ON_FAILURE))
+		cli_fail_exit(cli, cli->failure ?: CLI_FAILED, "NotApplied",
+			      "the new configuration was not confirmed. Check: holdfast status");
+}

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* What the path of a file says about it, for the search for data and for the observer. */
+#include "cli/service/node/application.h"
+
+#include <fnmatch.h>
+
+bool application_matches_any(const char *path, const char *const *patterns)
+{
+	for (; *patterns; patterns++)
+		if (fnmatch(*patterns, path, FNM_LEADING_DIR) == 0)
+			return true;
+	return false;
+}
+
+bool profile_lists_path(const json_t *profile, const char *key, const char *path)
+{
+	const json_t *pattern;
+
+	field_each (pattern, profile, key)
+		if (fnmatch(json_string_value(pattern), path, FNM_LEADING_DIR) == 0)
+			return true;
+	return false;
+}
+
+bool application_is_log_or_runtime_file(const char *path)
+{
+	static const char *const patterns[] = {"/dev",	 "/proc",     "/run",	  "/sys",
+					       "/tmp",	 "/var/lock", "/var/log", "/var/tmp",
+					       "*.lock", "*.pid",     NULL};
+
+	return application_matches_any(path, patterns);
+}
+
+bool application_looks_disposable(const char *path)
+{
+	static const char *const patterns[] = {"*/cache", "*/.cache", "*/__pycache__",
+					       "*/tmp",	  "*/log",    "*/logs",
+					       "*.log",	  "*.log.*",  NULL};
+
+	return application_matches_any(path, patterns);
+}
+
+bool application_is_common_directory(const char *path)
+{
+	static const char *const patterns[] = {"/@(|etc|home|media|mnt|opt|srv|usr|var)",
+					       "/var/@(cache|lib|local|opt|spool|www)",
+					       "/var/@(cache|lib)/private", "/usr/*"};
+
+	for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
+		if (fnmatch(patterns[i], path, FNM_EXTMATCH | FNM_PATHNAME) == 0)
+			return true;
+	return false;
+}
