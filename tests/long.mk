@@ -75,7 +75,7 @@ soak/commands: deb ## volume commands in a loop, on virtual machines with one pr
 # ---- benchmarks ----
 $(B)/test/bench_least: $(B)/obj/tests/bench/least.o
 	$(call own_link,$(TLS_LIBS))
-$(B)/test/bench_probe $(B)/test/bench_beats: $(B)/test/bench_%: $(B)/obj/tests/bench/%.o
+$(B)/test/bench_probe $(B)/test/bench_beats $(B)/test/bench_small_files: $(B)/test/bench_%: $(B)/obj/tests/bench/%.o
 	$(call own_link)
 $(B)/test/bench_%: $(B)/obj/tests/bench/%.o $(B)/obj/tests/unit/test.o $(TEST_LIBS)
 	$(call link,-lcmocka $(EXPAT_LIBS) $(REST_LIBS) $(DISK_LIBS))
@@ -135,6 +135,9 @@ bench/quorum: $(PROGRAMS) ## quorum disk: heartbeat timing while it hangs; I/O a
 bench/filter: $(B)/test/bench_filter ## overhead of the BPF datapath for other traffic (root) [ROUNDS=30]
 	$(needs) check
 	$(Q)$(B)/test/bench_filter
+bench/observer: $(PROGRAMS) $(B)/test/bench_small_files $(B)/test/fence_pdu ## what the observation of writes costs nginx and a program that creates small files (root) [ROUNDS=100]
+	$(needs) check bench-service
+	$(Q)BUILD=$(B) tests/bench/observer
 bench/churn: $(PROGRAMS) ## CPU cost of creating and deleting veth pairs, for the host and holdfastd (root) [PAIRS=20]
 	$(needs) check
 	$(Q)BUILD=$(B) tests/bench/churn $(PAIRS)
