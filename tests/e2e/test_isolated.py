@@ -26,6 +26,8 @@ try:
 except OSError:
     pass
 """
+# The emulated watchdogs of other tests are FUSE mounts, which would be leaks of the service (K24).
+WITHOUT_FUSE = 'unshare', '--mount', 'sh', '-c', 'umount -aclt fuse; exec "$@"', 'sh'
 
 
 class IsolatedUnitCluster(VolumeCluster):
@@ -64,9 +66,8 @@ class IsolatedUnitCluster(VolumeCluster):
                 str(PORT),
             ]
             # Use nsenter, because `ip netns exec` hides the cgroup hierarchy.
-            self.units[node] = self.spawn_on_host(
-                ['nsenter', f'--net=/run/netns/{self.ns(node)}', *args], f'{node}.units'
-            )
+            enter = ['nsenter', f'--net=/run/netns/{self.ns(node)}', *WITHOUT_FUSE]
+            self.units[node] = self.spawn_on_host([*enter, *args], f'{node}.units')
             self.wait('its socket', lambda: os.path.exists(bus))
         return (
             f'mkdir -p /run/systemd; mount --bind {directory} /run/systemd; mount --bind '
