@@ -255,7 +255,7 @@ static void evaluate_stage_result(const struct resource_config *config, struct v
 		v->result = RESOURCE_RESULT_FAILED;
 		(void)snprintf(v->text, sizeof v->text,
 			       "cannot list the mounts and addresses before the start: %.40s",
-			       end->text);
+			       end->aborted ? "the time limit has passed" : end->text);
 	} else if ((v->stage == STAGE_AFTER || v->stage == STAGE_FORGET) && proc_succeeded(end) &&
 		   end->has_reason) {
 		append_remark(v, end->text);
