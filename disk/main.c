@@ -6,7 +6,7 @@
  */
 #include "disk/scsi/audit.h"
 #include "disk/quorum/quorum.h"
-#include "disk/fs/mount.h"
+#include "disk/fs/bind.h"
 #include "disk/scsi/paths.h"
 #include "disk/scsi/queueing.h"
 
@@ -47,6 +47,8 @@ static const char usage[] =
 	"the\n"
 	"configured queueing. Names as above. With unconfirmed=NODES, stop keeps the "
 	"reservation.\n\n"
+	"       holdfast-disk bind start|stop|find disk=DIR source=PATH mount_point=DIR\n"
+	"Mounts the directory PATH of the file system on disk=DIR, for resources of type bind.\n\n"
 	"       holdfast-disk changes DIGEST\n"
 	"Waits until the mounted disks no longer match DIGEST, and prints the new digest.\n\n"
 	"       holdfast-disk paths NUMBER:FLAGS:DEVICE...\n"
@@ -161,6 +163,31 @@ static int run_filesystem_command(const char *action, char **args)
 		return -1;
 	v.node.epoch = (uint32_t)number;
 	return run_mount_action(action, &v);
+}
+
+static int run_bind_command(const char *action, char **args)
+{
+	struct bind_spec spec = {.disk = "", .source = "", .mount_point = ""};
+	const struct argument all[] = {
+		{"disk=", &spec.disk, NULL},
+		{"source=", &spec.source, NULL},
+		{"mount_point=", &spec.mount_point, NULL},
+		{0},
+	};
+	char errmsg[MOUNT_ERRMSG_SIZE] = "";
+	int r = -1;
+
+	if (!parse_arguments(args, all) || *spec.source != '/' || *spec.mount_point != '/')
+		return -1;
+	if (strcmp(action, "start") == 0)
+		r = bind_start(&spec, errmsg);
+	else if (strcmp(action, "stop") == 0)
+		r = bind_stop(&spec, errmsg);
+	else if (strcmp(action, "find") == 0)
+		r = bind_probe(&spec, errmsg);
+	if (*errmsg)
+		(void)fprintf(stderr, DISK_REASON "%s\n", errmsg);
+	return r;
 }
 
 /* ---- the quorum disk ---- */
@@ -443,6 +470,8 @@ int main(int argc, char **argv)
 		r = run_audit_command(argv + 2);
 	else if (argc > 2 && strcmp(argv[1], "paths") == 0)
 		r = paths_run_monitor(argv + 2, STDIN_FILENO);
+	else if (argc > 2 && strcmp(argv[1], "bind") == 0)
+		r = run_bind_command(argv[2], argv + 3);
 	else if (argc == 3 && strcmp(argv[1], "changes") == 0)
 		r = mount_wait_for_change(argv[2]) < 0 ? DISK_FAILED : 0;
 	else if (argc > 1 && is_admin_command(argv[1]))

@@ -115,7 +115,8 @@ struct resource_type {
 };
 
 extern const struct resource_type resource_fip, resource_exec, resource_systemd, resource_ocf,
-	resource_disk, resource_volume, resource_connections, resource_postgres, resource_nfs;
+	resource_disk, resource_volume, resource_connections, resource_postgres, resource_nfs,
+	resource_bind;
 /* All resource types, in a NULL-terminated array. */
 extern const struct resource_type *const resource_types[];
 

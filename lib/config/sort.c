@@ -296,6 +296,9 @@ void config_add_mount_dependencies(struct config *config, struct config_report *
 
 		if (m->path[i])
 			add_mount_dependency(config, m, i, m->path[i], report);
+		if (r->type == &resource_bind)
+			add_mount_dependency(config, m, i, get_resource_string(r, "source"),
+					     report);
 		for (unsigned int k = 0;
 		     r->type->get_prerequisite && r->type->get_prerequisite(r, k, need); k++)
 			if (strncmp(need, program, strlen(program)) == 0)

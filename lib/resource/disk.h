@@ -12,5 +12,8 @@
  */
 char **disk_build_argv(const struct resource_config *r, const char *action,
 		       const struct config *config, const struct resource_command *cmd);
+/* Likewise for a resource of type bind. */
+char **bind_build_argv(const struct resource_config *r, const char *action,
+		       const struct config *config);
 
 #endif

@@ -10,7 +10,7 @@
 
 /* The drivers. lib/resource/drivers.c has the table of them. */
 extern const struct resource_driver fip_driver, exec_driver, systemd_driver, ocf_driver,
-	disk_driver, volume_driver, connections_driver, postgres_driver, nfs_driver;
+	disk_driver, volume_driver, connections_driver, postgres_driver, nfs_driver, bind_driver;
 
 #define CONNECTIONS_PROGRAM "holdfast-connections"
 

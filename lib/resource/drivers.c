@@ -4,5 +4,6 @@
 
 const struct resource_driver *const resource_drivers[] = {
 	&fip_driver,	&exec_driver,	     &systemd_driver,  &ocf_driver, &disk_driver,
-	&volume_driver, &connections_driver, &postgres_driver, &nfs_driver, NULL,
+	&volume_driver, &connections_driver, &postgres_driver, &nfs_driver, &bind_driver,
+	NULL,
 };

@@ -138,7 +138,8 @@ static void print_resource_lines(struct prereq_scan *scan, uint16_t i, FILE *out
 	const struct config *config = scan->ctx->config;
 	const struct resource_config *r = &config->resources[i];
 	const struct group_config *group = &config->groups[r->group];
-	const char *mounted = config_get_mount_point(r);
+	/* The disk of a bind mount already reports a lack of space. */
+	const char *mounted = r->type == &resource_bind ? NULL : config_get_mount_point(r);
 
 	if (!memchr(group->nodes, scan->ctx->self, group->n_nodes))
 		return;

@@ -71,9 +71,18 @@ static enum resource_probe_result run_disk_check(const struct resource_config *r
 				 runner, text);
 }
 
-static int list_volume_checks(const struct resource_config *,
-			      struct resource_check ret[static RESOURCE_CHECKS_MAX],
-			      char[static EVENT_TEXT_SIZE])
+static enum resource_probe_result run_bind_check(const struct resource_config *r,
+						 const struct resource_check *,
+						 const struct resource_runner *runner,
+						 char text[static EVENT_TEXT_SIZE])
+{
+	return run_storage_check(DISK_PROGRAM, bind_build_argv(r, "find", runner->config), runner,
+				 text);
+}
+
+static int list_single_check(const struct resource_config *,
+			     struct resource_check ret[static RESOURCE_CHECKS_MAX],
+			     char[static EVENT_TEXT_SIZE])
 {
 	ret[0] = (struct resource_check){.interval_s = CHECK_INTERVAL_S,
 					 .timeout_s = CHECK_TIMEOUT_S};
@@ -168,7 +177,10 @@ const struct resource_monitor_ops *resource_get_monitor_ops(const struct resourc
 	static const struct resource_monitor_ops disk = {.list_checks = list_disk_checks,
 							 .run_check = run_disk_check,
 							 .ready_after_start = true},
-						 volume = {.list_checks = list_volume_checks,
+						 bind = {.list_checks = list_single_check,
+							 .run_check = run_bind_check,
+							 .ready_after_start = true},
+						 volume = {.list_checks = list_single_check,
 							   .run_check = run_volume_check},
 						 nfs = {.list_checks = list_nfs_checks,
 							.run_check = run_nfs_check},
@@ -176,6 +188,7 @@ const struct resource_monitor_ops *resource_get_monitor_ops(const struct resourc
 							.run_check = run_ocf_monitor};
 
 	return type == &resource_disk	  ? &disk
+	       : type == &resource_bind	  ? &bind
 	       : type == &resource_volume ? &volume
 	       : type == &resource_nfs	  ? &nfs
 	       : type == &resource_ocf	  ? &ocf

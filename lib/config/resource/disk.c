@@ -59,11 +59,11 @@ static int parse_mount_point(const struct config_slot *slot, const char *text,
 	return config_set_text(slot, n ? path : "/");
 }
 
-static const struct config_type mount_point = {.expect = "a path in quotes",
-					       .kinds = KIND_STRING,
-					       .parse = parse_mount_point,
-					       .print = config_print_text,
-					       .free = config_free_text};
+const struct config_type disk_path_type = {.expect = "a path in quotes",
+					   .kinds = KIND_STRING,
+					   .parse = parse_mount_point,
+					   .print = config_print_text,
+					   .free = config_free_text};
 
 /* An option with a value may be a passphrase (BK11). */
 static void print_mount_options(struct config_slot *slot)
@@ -90,7 +90,7 @@ static const struct config_type device = {.expect = "a device in quotes",
 static const struct config_key keys[] = {
 	{.name = "device", .type = &device, PRIV_AT(disk_priv, device), .required = true,
 	 .help = "device with the file system, such as /dev/vg1/data or UUID=..."},
-	{.name = "mount_point", .type = &mount_point, PRIV_AT(disk_priv, mount_point),
+	{.name = "mount_point", .type = &disk_path_type, PRIV_AT(disk_priv, mount_point),
 	 .required = true, .help = "directory where the file system is mounted"},
 	{.name = "filesystem", .type = &option_word, PRIV_AT(disk_priv, filesystem)},
 	{.name = "options", .type = &option_word, PRIV_AT(disk_priv, options)},
@@ -130,10 +130,8 @@ static bool in_same_volume_group(const struct disk_priv *a, const struct disk_pr
 	return n && a->device[5 + n] && strncmp(a->device, b->device, 5 + n + 1) == 0;
 }
 
-/* Reports an error if the mount point would hide a directory that the node always needs. */
-static void check_mount_hides_no_system_dir(const struct config *config,
-					    const struct resource_config *r,
-					    struct config_report *report)
+void disk_check_mount_point(const struct config *config, const struct resource_config *r,
+			    struct config_report *report)
 {
 	const char *const needed[] = {"/bin",
 				      "/boot",
@@ -153,7 +151,7 @@ static void check_mount_hides_no_system_dir(const struct config *config,
 				      "/var/log",
 				      config->state_directory,
 				      config->run_directory};
-	const char *path = ((const struct disk_priv *)r->priv)->mount_point;
+	const char *path = config_get_mount_point(r);
 	size_t n = strcmp(path, "/") == 0 ? 0 : strlen(path);
 
 	for (size_t i = 0; i < sizeof needed / sizeof *needed; i++) {
@@ -174,7 +172,7 @@ static void check_disk_config(const struct config *config, uint16_t index,
 	const struct resource_config *r = &config->resources[index];
 	const struct disk_priv *priv = r->priv;
 
-	check_mount_hides_no_system_dir(config, r, report);
+	disk_check_mount_point(config, r, report);
 	if (priv->lvm && (strncmp(priv->device, "/dev/", 5) != 0 ||
 			  strncmp(priv->device, "/dev/disk/", 10) == 0))
 		config_error(report, CONFIG_RESOURCE, r,

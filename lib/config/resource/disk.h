@@ -26,4 +26,18 @@ static inline const char *disk_get_mount_point(const struct resource_config *dis
 	return ((const struct disk_priv *)disk->priv)->mount_point;
 }
 
+/* A full path, which is normalized. */
+extern const struct config_type disk_path_type;
+/* Reports an error if the mount point would hide a directory that the node always needs. */
+void disk_check_mount_point(const struct config *config, const struct resource_config *r,
+			    struct config_report *report);
+
+struct bind_priv {
+	char *source, *mount_point;
+};
+
+/* Returns the disk that has the source of a bind mount. In a valid configuration, there is one. */
+const struct resource_config *bind_find_disk(const struct config *config,
+					     const struct resource_config *bind);
+
 #endif
