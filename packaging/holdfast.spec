@@ -21,7 +21,8 @@ Source0:        @URL@holdfast-%{version}.tar.gz
 # Dependencies are named by capability, because package names differ between distributions.
 BuildRequires:  gcc >= 11, make, clang, llvm, pkgconfig, pam-devel, (sg3_utils-devel or libsgutils-devel)
 @RPM_BUILD_REQUIRES@
-Suggests:       python3 libpq rsync
+Recommends:     rsync
+Suggests:       python3 libpq
 Requires:       systemd
 
 %description

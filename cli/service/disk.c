@@ -1,14 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* `holdfast service add`: explains how to move data to a shared disk, and checks the result. */
+/* `holdfast service add`: checks what a disk would hide, and the owners of the data that move. */
 #include "cli/service/service.h"
 #include "cli/text.h"
 #include "include/status.h"
 
-#include <limits.h>
 #include <string.h>
-#include <sys/stat.h>
-
-/* ---- checks ---- */
 
 /* Returns a sample of the node's files below the mount point, and adds to `accounts`. */
 static const json_t *survey_node(struct service *s, const char *node, json_t *accounts)
@@ -22,7 +18,7 @@ static const json_t *survey_node(struct service *s, const char *node, json_t *ac
 		survey = service_run_step(
 			s, node, field_get_string(entry, "unit"), "survey-files",
 			json_pack("{s:O*}", "paths",
-				  s->replicas	  ? json_object_get(s->plan, "mount_points")
+				  s->migration	  ? json_object_get(s->plan, "mount_points")
 				  : s->local_data ? NULL
 						  : s->data));
 		s->problems += !survey;
@@ -81,7 +77,7 @@ static unsigned int compare_accounts(struct service *s, const json_t *accounts)
 
 		s->problems += !result;
 		/* The files of a missing account would belong to any account with its ID. */
-		for (size_t i = 0; result && s->replicas && (name = json_array_get(accounts, i));
+		for (size_t i = 0; result && s->migration && (name = json_array_get(accounts, i));
 		     i++)
 			if (!json_object_get(json_object_get(result, "ids"),
 					     json_string_value(name))) {
@@ -114,7 +110,7 @@ void service_check_disk(struct service *s)
 	json_auto_t *accounts = json_array();
 	const json_t *node;
 
-	if (!s->mount_point && !s->replicas && (s->local_data || !json_array_size(s->data)))
+	if (!s->mount_point && !s->migration && (s->local_data || !json_array_size(s->data)))
 		return;
 	field_each (node, s->plan, "nodes") {
 		const json_t *files = survey_node(s, json_string_value(node), accounts);
@@ -128,110 +124,5 @@ void service_check_disk(struct service *s)
 	      "change the IDs with usermod --uid or groupmod --gid, and then change the owner of\n"
 	      "the account's files with chown.\n",
 	      s->cli->err);
-	s->problems += s->mount_point || s->replicas;
-}
-
-/* ---- advice ---- */
-
-/* The service's account can choose the names of its directories, and root runs the commands. */
-static void print_shell_word(FILE *out, const char *word)
-{
-	static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-				    "0123456789/._-@:+,";
-	const char *quote = word[strspn(word, plain)] ? "'" : "";
-
-	text_printf(out, " %s", quote);
-	while (*word) {
-		_cleanup_free_ char *part = strndup(word, strcspn(word, "'"));
-
-		text_printf(out, "%s", part ?: "");
-		word = strchrnul(word, '\'');
-		if (*word) {
-			fputs("'\\''", out);
-			word++;
-		}
-	}
-	fputs(quote, out);
-}
-
-/* Returns the paths of s->data that are not inside another one. */
-static json_t *list_outermost_paths(const struct service *s)
-{
-	json_t *paths = json_array(), *entry, *other;
-	size_t i, k;
-
-	json_array_foreach (s->data, i, entry) {
-		const char *path = json_string_value(entry);
-		bool wanted = *path == '/';
-
-		json_array_foreach (s->data, k, other) {
-			size_t n = json_string_length(other);
-
-			wanted &= strncmp(path, json_string_value(other), n) != 0 || path[n] != '/';
-		}
-		if (wanted)
-			(void)json_array_append(paths, entry);
-	}
-	return paths;
-}
-
-/*
- * The node's own copy moves below the mount point, so that the link has a target on a standby too.
- * A package manager would replace a dangling link with an empty directory.
- */
-static void print_link_commands(FILE *out, const json_t *paths, const char *mount_point)
-{
-	json_t *entry;
-	size_t i;
-
-	fputs("    mkdir -p", out);
-	print_shell_word(out, mount_point);
-	json_array_foreach (paths, i, entry) {
-		const char *path = json_string_value(entry);
-		char target[2 * PATH_MAX];
-
-		(void)snprintf(target, sizeof target, "%s%s", mount_point, path);
-		for (char *c = target + strlen(mount_point) + 1; (c = strchr(c, '/'));)
-			*c = '-';
-		fputs("\n    mv -T", out);
-		print_shell_word(out, path);
-		print_shell_word(out, target);
-		fputs(" && ln -s", out);
-		print_shell_word(out, target);
-		print_shell_word(out, path);
-	}
-	fputc('\n', out);
-}
-
-void service_print_disk_advice(const struct service *s)
-{
-	json_auto_t *paths = list_outermost_paths(s);
-	const char *mount_point = json_string_value(json_array_get(paths, 0));
-	char directory[SERVICE_UNIT_SIZE + 16], contents[PATH_MAX + 4];
-	FILE *err = s->cli->err;
-	const json_t *entry;
-	struct stat st;
-
-	if (!mount_point)
-		return;
-	fputs("- Move the data to a shared disk with a new file system, here called $DISK.\n"
-	      "  On all nodes:\n"
-	      "    systemctl stop",
-	      err);
-	field_each (entry, s->resolved, "units")
-		print_shell_word(err, field_get_string(entry, "unit"));
-	fputc('\n', err);
-	if (s->mount_point || json_array_size(paths) > 1 ||
-	    (stat(mount_point, &st) == 0 && !S_ISDIR(st.st_mode))) {
-		(void)snprintf(directory, sizeof directory, "/srv/%.*s-data",
-			       (int)strcspn(s->name, "@."), s->name);
-		mount_point = s->mount_point ?: directory;
-		print_link_commands(err, paths, mount_point);
-	}
-	(void)snprintf(contents, sizeof contents, "%s/.", mount_point);
-	fputs("  On the node whose data count:\n    mount $DISK /mnt && cp -a", err);
-	print_shell_word(err, contents);
-	fputs(" /mnt && umount /mnt\n  Then add these options: --disk $DISK --mount-point", err);
-	print_shell_word(err, mount_point);
-	fputc('\n', err);
+	s->problems += s->mount_point || s->migration;
 }

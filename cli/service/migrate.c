@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * `holdfast service add --replicate`: creates the volumes and copies the data
- * (docs/design/applications.md, "Moving data to a volume"). A volume's notes say whether it is
- * complete. Until then the original counts, and afterwards only the volume.
+ * `holdfast service add`: copies the data to their disk or volume (docs/design/applications.md,
+ * "Moving data to the storage"). The guards say whether a copy is complete. Until then the original
+ * counts, and afterwards only the copy.
  */
 #include "cli/call.h"
 #include "cli/commands/config.h"
@@ -22,9 +22,6 @@
 
 /* Stores why the migration has failed, and evaluates to false. */
 #define fail(s, ...) ((void)snprintf((s)->failure, sizeof(s)->failure, __VA_ARGS__), false)
-#define for_each_replica(s, replica)                                                         \
-	for (size_t replica##_i = 0; (replica = json_array_get((s)->replicas, replica##_i)); \
-	     replica##_i++)
 
 /* Draws a bar on a terminal, and otherwise prints a line for each tenth. */
 static void show_progress(const struct service *s, const char *what, int percent, int *shown)
@@ -63,19 +60,18 @@ static bool run_command(const struct service *s, const char *const words[])
 
 /* ---- volumes ---- */
 
-static json_t *make_notes(const struct service *s, const json_t *replica, bool complete)
+static json_t *make_notes(const struct service *s, bool complete)
 {
-	json_auto_t *notes =
-		json_pack("{s:s, s:s, s:b}", "unit", s->unit, "directory",
-			  field_get_string(replica, "directory"), "complete", complete);
+	json_auto_t *notes = json_pack("{s:s, s:b}", "unit", s->unit, "complete", complete);
 	_cleanup_free_ char *text = json_dumps(notes, JSON_COMPACT);
 
 	return json_string(text);
 }
 
-static bool create_volume(struct service *s, json_t *replica)
+static bool create_volume(struct service *s)
 {
-	const char *name = field_get_string(replica, "volume");
+	const struct migration *m = s->migration;
+	const char *name = m->volume;
 	struct cli cli = cli_copy_nonfatal(s->cli);
 	char what[SERVICE_LINE_SIZE];
 	json_int_t job;
@@ -85,9 +81,8 @@ static bool create_volume(struct service *s, json_t *replica)
 	job = field_get_int(
 		call_agent(&cli, "VolumeCreate",
 			   json_pack("{s:s, s:I, s:[s, s], s:o}", "name", name, "bytes",
-				     field_get_int(replica, "bytes") >> 22 << 22, "nodes",
-				     s->replica_nodes[s->source], s->replica_nodes[!s->source],
-				     "notes", make_notes(s, replica, false)),
+				     m->volume_bytes >> 22 << 22, "nodes", m->nodes[m->source],
+				     m->nodes[!m->source], "notes", make_notes(s, false)),
 			   JOB_TIMEOUT_US),
 		"job");
 	(void)snprintf(what, sizeof what, "Creating volume %s", name);
@@ -107,98 +102,161 @@ static bool create_volume(struct service *s, json_t *replica)
 	return fail(s, "cannot create volume %s", name);
 }
 
-static bool create_volumes(struct service *s)
+static bool prepare_volume(struct service *s)
 {
-	json_t *replica;
+	struct migration *m = s->migration;
 
 	for (size_t i = 0; i < 2; i++)
-		if (s->lacks_group[i] &&
-		    !service_run_step(s, s->replica_nodes[i], s->unit, "use-empty-disk",
-				      json_pack("{s:s, s:s}", "device", s->empty_disk,
-						"volume_group", s->volume_group)))
-			return fail(s, "cannot create volume group %s", s->volume_group);
-	volume_configure_storage(s->cli, s->volume_group);
-	for_each_replica (s, replica)
-		if (!field_get_bool(replica, "exists") && !create_volume(s, replica))
-			return false;
+		if (m->lacks_group[i] &&
+		    !service_run_step(s, m->nodes[i], s->unit, "use-empty-disk",
+				      json_pack("{s:s, s:s}", "device", m->empty_disk,
+						"volume_group", m->volume_group)))
+			return fail(s, "cannot create volume group %s", m->volume_group);
+	volume_configure_storage(s->cli, m->volume_group);
+	return m->volume_exists || create_volume(s);
+}
+
+static bool start_volume_on_source(struct service *s)
+{
+	const struct migration *m = s->migration;
+	const char *node = m->nodes[m->source];
+
+	if (!run_command(s, (const char *[]){"group", "start", m->volume, "--wait", NULL}) ||
+	    !run_command(s, (const char *[]){"group", "move", m->volume, node, "--wait", NULL}))
+		return fail(s, "cannot use volume %s on %s", m->volume, node);
 	return true;
+}
+
+static bool mark_volume_complete(struct service *s)
+{
+	struct cli cli = cli_copy_nonfatal(s->cli);
+
+	cli.json = false;
+	(void)call_agent(&cli, "VolumeModify",
+			 json_pack("{s:s, s:o}", "volume", s->migration->volume, "notes",
+				   make_notes(s, true)),
+			 JOB_TIMEOUT_US);
+	return !cli.failure ||
+	       fail(s, "cannot record that volume %s is complete", s->migration->volume);
 }
 
 /* ---- the copy ---- */
 
-static const json_t *run_replica_step(const struct service *s, const char *node, const char *unit,
-				      const char *step, const json_t *replica)
+enum job { FIRST_PASS, LAST_PASS, DISCARD };
+
+static bool has_complete_directory(const struct migration *m)
 {
-	return service_run_step(s, node, unit, step,
-				json_pack("{s:s, s:s, s:I, s:b}", "volume",
-					  field_get_string(replica, "volume"), "directory",
-					  field_get_string(replica, "directory"), "since",
-					  field_get_int(replica, "since"), "copied",
-					  field_get_bool(replica, "copied")));
+	for (size_t i = 0; i < m->n_directories; i++)
+		if (m->directories[i].complete)
+			return true;
+	return false;
 }
 
-/* The first pass notes "since" in `replica`, which makes the next pass the last one. */
-static bool copy_directory(struct service *s, json_t *replica)
+static bool is_volume_unused(const struct migration *m)
 {
-	const char *node = s->replica_nodes[s->source];
-	bool last = json_object_get(replica, "since");
-	const json_t *state, *begun;
+	return *m->volume && !m->volume_complete && !has_complete_directory(m);
+}
+
+static json_t *describe_job(const struct migration *m, const struct data_directory *d, enum job job)
+{
+	return json_pack("{s:s, s:s, s:s, s:I, s:b, s:b, s:b}", "directory", d->path, "device",
+			 m->device, "mount_point", m->mount_point ?: "", "since",
+			 job == LAST_PASS ? d->since : 0, "format",
+			 job == FIRST_PASS && d == m->directories && is_volume_unused(m), "replace",
+			 job != LAST_PASS && d->guarded, "discard", job == DISCARD);
+}
+
+static bool end_copy(const struct service *s, const char *node)
+{
+	return service_run_step(s, node, s->unit, "end-copy",
+				json_pack("{s:s}", "device", s->migration->device));
+}
+
+/* Runs a job on the source node to its end. Only a copy can be interrupted. */
+static bool run_job(struct service *s, struct data_directory *d, enum job job)
+{
+	const char *node = s->migration->nodes[s->migration->source];
+	json_auto_t *input = describe_job(s->migration, d, job);
+	const json_t *state = service_run_step(s, node, s->unit, "begin-copy", json_incref(input));
 	char what[SERVICE_LINE_SIZE];
-	int shown = -1;
+	int shown = job == DISCARD ? 100 : -1;
 
-	if (field_get_bool(replica, "complete"))
-		return true;
-	if (!run_command(s, (const char *[]){"group", "start", field_get_string(replica, "volume"),
-					     "--wait", NULL}) ||
-	    !run_command(s, (const char *[]){"group", "move", field_get_string(replica, "volume"),
-					     node, "--wait", NULL}))
-		return fail(s, "cannot use volume %s on %s", field_get_string(replica, "volume"),
-			    node);
-	(void)snprintf(what, sizeof what, "%s %s", last ? "Copying the last changes of" : "Copying",
-		       field_get_string(replica, "directory"));
-	state = begun = run_replica_step(s, node, s->unit, "begin-copy", replica);
-	while (state && !field_get_bool(state, "done") && pause_briefly(s)) {
+	(void)snprintf(what, sizeof what, "%s %s",
+		       job == LAST_PASS ? "Copying the last changes of" : "Copying", d->path);
+	d->since = field_get_int(state, "since");
+	while (state && !field_get_bool(state, "done")) {
+		(void)poll(NULL, 0, POLL_MS);
+		if (job != DISCARD && service_is_interrupted(s))
+			break;
 		show_progress(s, what, (int)field_get_int(state, "percent") % 100, &shown);
-		state = run_replica_step(s, node, s->unit, "describe-copy", replica);
+		state = service_run_step(s, node, s->unit, "describe-copy", json_incref(input));
 	}
-	if (last && field_get_bool(state, "done"))
-		(void)json_object_set_new(replica, "copied", json_true());
-	(void)run_replica_step(s, node, s->unit, "end-copy", replica);
-	if (!field_get_bool(state, "done"))
-		return !s->interrupted &&
-		       fail(s, "cannot copy %s", field_get_string(replica, "directory"));
-	show_progress(s, what, 100, &shown);
-	(void)json_object_set(replica, "since", json_object_get(begun, "since"));
-	return true;
+	(void)end_copy(s, node);
+	if (field_get_bool(state, "done"))
+		show_progress(s, what, 100, &shown);
+	return field_get_bool(state, "done");
 }
 
-static bool copy_directories(struct service *s)
+static bool copy_directories(struct service *s, enum job pass)
 {
-	json_t *replica;
+	struct migration *m = s->migration;
 
-	for_each_replica (s, replica)
-		if (!copy_directory(s, replica))
+	for (struct data_directory *d = m->directories; d < m->directories + m->n_directories;
+	     d++) {
+		if (d->complete)
+			continue;
+		if (m->kind == STORAGE_NEW_VOLUME && !start_volume_on_source(s))
 			return false;
+		d->attempted = true;
+		if (!run_job(s, d, pass))
+			return !s->interrupted && fail(s, "cannot copy %s", d->path);
+	}
 	return true;
 }
 
-static bool add_guards(struct service *s, const json_t *replica)
+/* The copy of a command that was killed may still have the disk mounted on another node. */
+static bool end_earlier_copies(struct service *s)
 {
+	const struct migration *m = s->migration;
+
+	for (size_t i = 0; m->n_directories && i < m->n_nodes; i++)
+		if (!end_copy(s, m->nodes[i]))
+			return fail(s, "%s has not answered", m->nodes[i]);
+	return true;
+}
+
+static bool add_guard(struct service *s, const char *node, const char *unit,
+		      const struct data_directory *d)
+{
+	const struct migration *m = s->migration;
+
+	return service_run_step(s, node, unit, "add-guard",
+				json_pack("{s:s, s:s, s:s*, s:s, s:b}", "directory", d->path,
+					  "device", m->device, "mount_point", m->mount_point,
+					  "source", m->nodes[m->source], "complete",
+					  d->complete)) ||
+	       fail(s, "cannot keep the service from starting without its storage");
+}
+
+static bool add_guards(struct service *s)
+{
+	struct migration *m = s->migration;
 	const json_t *node, *entry;
 
-	field_each (node, s->plan, "nodes")
-		field_each (entry, s->resolved, "units")
-			if (!run_replica_step(s, json_string_value(node),
-					      field_get_string(entry, "unit"), "add-guard",
-					      replica))
-				return fail(
-					s,
-					"cannot keep the service from starting without its volume");
+	for (struct data_directory *d = m->directories; d < m->directories + m->n_directories;
+	     d++) {
+		d->guarded = true;
+		field_each (node, s->plan, "nodes")
+			field_each (entry, s->resolved, "units")
+				if (!add_guard(s, json_string_value(node),
+					       field_get_string(entry, "unit"), d))
+					return false;
+	}
 	return true;
 }
 
-/* Plans the configuration with the volumes, from the text that is now in force. */
-static bool plan_with_volumes(struct service *s)
+/* Plans the configuration with the storage, from the text that is now in force. */
+static bool plan_with_storage(struct service *s)
 {
 	s->old_text = config_fetch_text(s->cli);
 	(void)json_object_set_new(s->options, "volumes_exist", json_true());
@@ -210,115 +268,162 @@ static bool plan_with_volumes(struct service *s)
 
 bool service_copy_while_running(struct service *s)
 {
-	return create_volumes(s) && plan_with_volumes(s) && copy_directories(s);
+	if (*s->migration->volume && !prepare_volume(s))
+		return false;
+	return plan_with_storage(s) && end_earlier_copies(s) && copy_directories(s, FIRST_PASS);
+}
+
+bool service_stop_units(struct service *s)
+{
+	const char *unit;
+	json_t *resource;
+
+	json_object_foreach (json_object_get(s->plan, "resources"), unit, resource) {
+		if (!run_command(s, (const char *[]){"resource", "stop",
+						     json_string_value(resource), "--wait", NULL}))
+			return fail(s, "cannot stop %s", unit);
+	}
+	return true;
 }
 
 /* A process that still wrote to the original would lose those writes. */
 static bool is_stopped_everywhere(struct service *s)
 {
+	const struct migration *m = s->migration;
 	const json_t *entry;
 
-	for (size_t i = 0; i < 2; i++)
+	for (size_t i = 0; i < m->n_nodes; i++)
 		field_each (entry, s->resolved, "units") {
 			const char *unit = field_get_string(entry, "unit");
 			const json_t *state =
-				service_run_step(s, s->replica_nodes[i], unit, "inspect", NULL);
+				service_run_step(s, m->nodes[i], unit, "inspect", NULL);
 
 			if (!state || field_get_bool(state, "running"))
-				return fail(s, "%s has not stopped on %s", unit,
-					    s->replica_nodes[i]);
+				return fail(s, "%s has not stopped on %s", unit, m->nodes[i]);
 		}
 	return true;
 }
 
-static bool mark_complete(struct service *s, json_t *replica)
+static bool set_original_aside(struct service *s, const char *directory)
 {
-	struct cli cli = cli_copy_nonfatal(s->cli);
+	const struct migration *m = s->migration;
 
-	cli.json = false;
-	/* The change may take effect even if its reply is lost. */
-	(void)json_object_set_new(replica, "complete", json_true());
-	(void)call_agent(&cli, "VolumeModify",
-			 json_pack("{s:s, s:o}", "volume", field_get_string(replica, "volume"),
-				   "notes", make_notes(s, replica, true)),
-			 JOB_TIMEOUT_US);
-	return !cli.failure || fail(s, "cannot record that volume %s is complete",
-				    field_get_string(replica, "volume"));
+	for (size_t i = 0; i < m->n_nodes; i++)
+		if (!service_run_step(s, m->nodes[i], s->unit, "set-aside",
+				      json_pack("{s:s}", "directory", directory)))
+			return fail(s, "cannot rename %s on %s", directory, m->nodes[i]);
+	return true;
 }
 
-bool service_switch_to_volumes(struct service *s)
+static bool set_originals_aside(struct service *s)
 {
-	json_t *replica;
+	const struct migration *m = s->migration;
+	json_t *notes;
+	size_t i;
 
-	for_each_replica (s, replica)
-		if (!add_guards(s, replica))
+	json_array_foreach (m->direct_volumes, i, notes) {
+		if (!set_original_aside(s, field_get_string(notes, "directory")))
 			return false;
-	if (!is_stopped_everywhere(s) || !copy_directories(s) || service_is_interrupted(s))
+	}
+	for (i = 0; i < m->n_directories && service_is_volume(m->device); i++)
+		if (!set_original_aside(s, m->directories[i].path))
+			return false;
+	return true;
+}
+
+bool service_switch_to_storage(struct service *s)
+{
+	struct migration *m = s->migration;
+
+	if (!add_guards(s))
 		return false;
-	for_each_replica (s, replica)
-		if (!field_get_bool(replica, "complete") && !mark_complete(s, replica))
-			return false;
-	for_each_replica (s, replica)
-		for (size_t i = 0; i < 2; i++)
-			if (!run_replica_step(s, s->replica_nodes[i], s->unit, "set-aside",
-					      replica))
-				return fail(s, "cannot rename %s on %s",
-					    field_get_string(replica, "directory"),
-					    s->replica_nodes[i]);
-	return plan_with_volumes(s);
+	if (!is_stopped_everywhere(s) || !copy_directories(s, LAST_PASS) ||
+	    service_is_interrupted(s))
+		return false;
+	/* A guard may change even if the reply is lost. */
+	for (size_t i = 0; i < m->n_directories; i++)
+		m->directories[i].complete = true;
+	if (!add_guards(s))
+		return false;
+	if (*m->volume && !m->volume_complete && !mark_volume_complete(s))
+		return false;
+	return set_originals_aside(s) && plan_with_storage(s);
 }
 
 /* ---- undoing ---- */
 
 bool service_has_moved_data(const struct service *s)
 {
-	json_t *replica;
+	const struct migration *m = s->migration;
 
-	for_each_replica (s, replica)
-		if (field_get_bool(replica, "complete") && !field_get_bool(replica, "in_use"))
-			return true;
-	return false;
+	return m && (has_complete_directory(m) || json_array_size(m->direct_volumes));
+}
+
+static bool undo_copy(const struct service *s, const char *node)
+{
+	const struct migration *m = s->migration;
+	json_t *directories = json_array();
+
+	for (size_t i = 0; i < m->n_directories; i++)
+		(void)json_array_append_new(directories, json_string(m->directories[i].path));
+	return service_run_step(
+		       s, node, s->unit, "undo-copy",
+		       json_pack("{s:s, s:o}", "volume", m->volume, "directories", directories)) &&
+	       end_copy(s, node);
 }
 
 void service_abandon_copies(struct service *s)
 {
+	const json_t *node;
+
+	s->migration->abandoned = true;
+	/* A node that answers gets its service back, whatever the others do. */
+	field_each (node, s->plan, "nodes")
+		s->migration->abandoned &= undo_copy(s, json_string_value(node));
+}
+
+static bool volume_may_exist(const struct service *s)
+{
 	struct cli quiet = cli_copy_quiet(s->cli);
-	const json_t *list = call_agent(&quiet, "VolumeList", json_object(), CALL_TIMEOUT_US),
-		     *node;
-	json_t *replica;
+	const json_t *list = call_agent(&quiet, "VolumeList", json_object(), CALL_TIMEOUT_US);
+	const json_t *volume = field_find_by_name(list, "volumes", s->migration->volume);
+	json_auto_t *notes = json_loads(field_get_string(volume, "notes"), 0, NULL);
 
-	for_each_replica (s, replica) {
-		json_auto_t *notes = service_read_volume_notes(
-			field_find_by_name(list, "volumes", field_get_string(replica, "volume")),
-			s->unit);
-		bool done = list;
-
-		if (list && (!notes || field_get_bool(notes, "complete")))
-			continue;
-		/* A node that answers gets its service back, whatever the others do. */
-		field_each (node, s->plan, "nodes")
-			done &= list && run_replica_step(s, json_string_value(node), s->unit,
-							 "undo-copy", replica);
-		(void)json_object_set_new(replica, "abandoned", json_boolean(done));
-	}
+	s->migration->abandoned &= list != NULL;
+	return !list ||
+	       (field_equals(notes, "unit", s->unit) && !field_get_int(volume, "deleted_wall_us"));
 }
 
 /* The volume goes last, because its notes are how a later command finds the rest. */
+static void delete_volume(struct service *s)
+{
+	const char *name = s->migration->volume;
+	const char *words[] = {"volume", "delete", name, "--purge", "--yes", "--wait", NULL};
+
+	if (!volume_may_exist(s) || (s->migration->abandoned && run_command(s, words)))
+		return;
+	text_printf(s->cli->err, "Volume %s is left. To remove it: holdfast service remove %s\n",
+		    name, s->unit);
+	s->problems++;
+}
+
 void service_delete_copies(struct service *s)
 {
-	json_t *replica;
+	struct migration *m = s->migration;
 
-	for_each_replica (s, replica) {
-		const char *name = field_get_string(replica, "volume");
-		const char *words[] = {"volume", "delete", name, "--purge",
-				       "--yes",	 "--wait", NULL};
-
-		if (!json_object_get(replica, "abandoned") ||
-		    (field_get_bool(replica, "abandoned") && run_command(s, words)))
+	if (is_volume_unused(m)) {
+		delete_volume(s);
+		return;
+	}
+	for (struct data_directory *d = m->directories; d < m->directories + m->n_directories;
+	     d++) {
+		if (!d->attempted || run_job(s, d, DISCARD))
 			continue;
 		text_printf(s->cli->err,
-			    "Volume %s is left. To remove it: holdfast service remove %s\n", name,
-			    s->unit);
+			    "An unused copy of %s is left in the directory " COPIES_DIRECTORY
+			    " on %s.\n",
+			    d->path, m->device);
 		s->problems++;
 	}
+	s->problems += !m->abandoned;
 }

@@ -178,7 +178,7 @@ static void inspect_node(struct service *s, const char *node)
 			report_silent_node(s, node, unit);
 			return;
 		}
-		if (is_listed(s, node))
+		if (is_listed(s, node) && !field_get_bool(s->plan, "protected"))
 			check_unit(s, node, unit, state);
 		add_instance(s, node, unit, state, false);
 	}
@@ -224,6 +224,16 @@ static void choose_instance(struct service *s, const char *owner, const char *lo
 	}
 }
 
+static void check_runs_on_disk(struct service *s, const json_t *instance)
+{
+	if (s->mount_point && !field_get_bool(instance, "mounted"))
+		add_problem(
+			s, field_get_string(instance, "node"),
+			"%s runs here without the disk, which would hide its files in %s. Stop the "
+			"unit on all nodes, and move the files to the disk",
+			field_get_string(instance, "unit"), s->mount_point);
+}
+
 /* Only a second copy is surplus. The only instance of a unit may have the data that count. */
 static void check_instance(struct service *s, json_t *instance, const char *owner)
 {
@@ -245,12 +255,8 @@ static void check_instance(struct service *s, json_t *instance, const char *owne
 		add_problem(s, node,
 			    "%s runs here, but the rest of the service on %s. Stop one part", unit,
 			    s->running_on);
-	else if (s->mount_point && !field_get_bool(instance, "mounted"))
-		add_problem(
-			s, node,
-			"%s runs here without the disk, which would hide its files in %s. Stop the "
-			"unit on all nodes, and move the files to the disk",
-			unit, s->mount_point);
+	else
+		check_runs_on_disk(s, instance);
 }
 
 bool service_group_has_leak(const struct service *s, const json_t *status)
@@ -276,7 +282,7 @@ void service_check_nodes(struct service *s)
 	if (field_equals(status, "mode", "maintenance") || field_get_bool(group, "maintenance"))
 		cli_fail_exit(s->cli, CLI_FAILED, "InMaintenance",
 			      "no service starts in maintenance mode. End it first");
-	/* A --replicate that was killed may have left a protected service stopped or failed. */
+	/* A move of data that was killed may have left a protected service stopped or failed. */
 	if (group && !field_equals(group, "status", "Online") &&
 	    !field_get_bool(s->plan, "protected"))
 		cli_fail_exit(s->cli, CLI_FAILED, "NotOnline",
@@ -287,11 +293,14 @@ void service_check_nodes(struct service *s)
 	field_each (node, status, "nodes")
 		if (field_get_bool(node, "can_host"))
 			inspect_node(s, field_get_string(node, "name"));
-	if (s->replicas) {
+	if (s->migration) {
 		json_array_foreach (s->instances, i, instance) {
-			if (is_running_server(instance) && !field_get_bool(s->plan, "protected"))
-				(void)json_object_set_new(instance, "stop", json_true());
+			if (!is_running_server(instance) || field_get_bool(s->plan, "protected"))
+				continue;
+			(void)json_object_set_new(instance, "stop", json_true());
+			check_runs_on_disk(s, instance);
 		}
+		s->local_data |= s->migration->only_named && json_array_size(s->data);
 	} else if (!field_equals(s->plan, "protection", "clone")) {
 		choose_instance(s, owner, field_get_string(status, "self"));
 		json_array_foreach (s->instances, i, instance) {
@@ -345,16 +354,6 @@ bool service_find_data(struct service *s, const char *node)
 	return true;
 }
 
-static void print_replicate_advice(const struct service *s)
-{
-	fputs("- Name them in --replicate=DIR,..., together with these directories:\n",
-	      s->cli->err);
-	for (size_t i = 0; i < json_array_size(s->replicas); i++)
-		text_printf(s->cli->err, "    %s\n",
-			    field_get_string(json_array_get(s->replicas, i), "directory"));
-	fputs("  They will be empty on the standby.\n", s->cli->err);
-}
-
 void service_print_data_advice(const struct service *s)
 {
 	FILE *err = s->cli->err;
@@ -367,13 +366,7 @@ void service_print_data_advice(const struct service *s)
 	}
 	service_print_writable_directories(s, err);
 	fputs("Choose one of these:\n", err);
-	if (s->replicas) {
-		print_replicate_advice(s);
-	} else {
-		service_print_disk_advice(s);
-		fputs("- Add --replicate to move the data to volumes, which DRBD replicates.\n",
-		      err);
-	}
+	service_print_storage_advice(s);
 	fputs("- Add --local-data if each node may keep different data.\n", err);
 	if (s->advice)
 		text_printf(err, "%s\n", s->advice);

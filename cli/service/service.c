@@ -9,7 +9,6 @@
 #include "cli/service/service.h"
 #include "cli/text.h"
 #include "cli/tool.h"
-#include "include/ipc/volume.h"
 #include "include/status.h"
 #include "lib/util/dialog.h"
 #include "lib/util/parse.h"
@@ -125,20 +124,14 @@ static void validate_plan(struct service *s)
 static enum cli_exit print_json_result(const struct service *s, bool applied, const char *node)
 {
 	static const char *const internal[] = {
-		"text", "needs",	"monitor",   "mount_points", "resources",
-		"stem", "volume_group", "protected", "best_effort",  "only_accepts"};
-	json_t *result = json_deep_copy(s->plan), *volumes = json_array(), *replica;
-	size_t k;
+		"text",	    "needs",	     "monitor",	    "mount_points", "resources",
+		"stem",	    "volume_group",  "protected",   "best_effort",  "disks",
+		"new_disk", "service_units", "only_accepts"};
+	json_t *result = json_deep_copy(s->plan);
 
 	for (size_t i = 0; i < sizeof internal / sizeof *internal; i++)
 		(void)json_object_del(result, internal[i]);
-	json_array_foreach (s->replicas, k, replica) {
-		(void)json_array_append_new(
-			volumes,
-			json_pack("{s:O, s:O}", "volume", json_object_get(replica, "volume"),
-				  "directory", json_object_get(replica, "directory")));
-	}
-	(void)json_object_set_new(result, "volumes", volumes);
+	service_describe_migration(s, result);
 	if (s->writable)
 		(void)json_object_set(result, "writable_directories", s->writable);
 	(void)json_object_update_new(result,
@@ -216,7 +209,8 @@ static void print_plan(const struct service *s, FILE *out)
 		text_printf(out, "It requires %s, which will not move with it.\n",
 			    json_string_value(entry));
 	service_print_data(s, out);
-	service_print_replicas(s, out);
+	if (s->migration)
+		service_print_migration(s, out);
 	if (s->joins_group && !field_get_bool(s->plan, "protected"))
 		text_printf(
 			out,
@@ -252,29 +246,22 @@ static void read_add_options(struct service *s, const struct cli_args *args)
 
 	s->mount_point = cli_option_value(args, "mount-point");
 	s->timeout_us = cli_option_duration_us(s->cli, args, "timeout", START_TIMEOUT_US);
-	if (!disk != !s->mount_point)
-		cli_usage_error(s->cli, "--disk and --mount-point must be given together");
+	if (s->mount_point && !disk)
+		cli_usage_error(s->cli, "--mount-point needs --disk");
 	if (clone && (isolate || disk || !cli_has_option(args, "address")))
 		cli_usage_error(s->cli,
 				"--clone needs --address, and excludes --isolate and --disk");
 	if (isolate && cli_has_option(args, "no-isolate"))
 		cli_usage_error(s->cli, "--isolate and --no-isolate exclude each other");
-	s->replicas = cli_has_option(args, "replicate") ? json_array() : NULL;
-	if (s->replicas && (clone || disk))
-		cli_usage_error(s->cli, "--replicate excludes --clone and --disk");
-	if (!s->replicas &&
-	    (cli_has_option(args, "from") || cli_has_option(args, "size") ||
-	     cli_has_option(args, "volume-group") || cli_has_option(args, "empty-disk")))
-		cli_usage_error(s->cli,
-				"--from, --size, --volume-group and --empty-disk need --replicate");
-	s->options = json_pack("{s:O*, s:s?, s:s?, s:s?, s:s?, s:s}", "replicas", s->replicas,
-			       "address", cli_option_value(args, "address"), "disk", disk,
-			       "mount_point", s->mount_point, "check",
+	s->options = json_pack("{s:s?, s:s?, s:s?, s:s?, s:s}", "address",
+			       cli_option_value(args, "address"), "disk", disk, "mount_point",
+			       s->mount_point, "check",
 			       read_check_option(s, cli_option_value(args, "check")), "mode",
 			       isolate ? "isolate"
 			       : clone ? "clone"
 				       : "");
 	service_read_local_data_option(s, cli_option_value(args, "local-data"));
+	service_read_storage_options(s, args);
 	if (cli_has_option(args, "no-isolate"))
 		service_forgo_isolation(s, "--no-isolate was given");
 }
@@ -306,11 +293,11 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 	service_make_plan(&s, "add-service");
 	if (field_get_bool(s.plan, "only_accepts"))
 		return accept_local_directories(&s, cli_has_option(args, "dry-run"));
-	if (s.replicas) {
-		service_plan_replicas(&s, args);
+	if (s.migration) {
+		service_plan_migration(&s, args);
 		service_make_plan(&s, "add-service"); /* now with the directories */
 	} else {
-		service_refuse_unused_volumes(&s);
+		service_refuse_unused_copies(&s);
 	}
 	service_check_nodes(&s);
 	service_make_plan(&s, "add-service"); /* now with the units' timeouts */
@@ -333,7 +320,7 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 		text_printf(cli->out, "All checks passed. Nothing was changed.\n");
 		return CLI_OK;
 	}
-	if (service_needs_restart(&s) || s.replicas)
+	if (service_needs_restart(&s) || s.migration)
 		confirm_unless_yes(cli, args, "Add and restart %s", s.unit);
 	else if (preparations || (s.joins_group && cli->interactive))
 		confirm_unless_yes(cli, args, "Add %s", s.unit);
@@ -377,43 +364,11 @@ static void print_disabled_units(const struct service *s)
 	fputc('\n', s->cli->out);
 }
 
-static void print_kept_volumes(const struct service *s)
-{
-	json_t *replica;
-	size_t i;
-
-	json_array_foreach (s->replicas, i, replica) {
-		const char *volume = field_get_string(replica, "volume");
-
-		text_printf(s->cli->out,
-			    "Its data stay on volume %s, and it starts only while " VOLUME_DEVICES
-			    "%s\n"
-			    "is mounted on %s. See: systemctl cat %s\n",
-			    volume, volume, field_get_string(replica, "directory"), s->unit);
-	}
-}
-
-/* Undoes a `service add --replicate` that was killed. Returns false if there is nothing to undo. */
+/* Undoes a move of data that was killed. Returns false if there is nothing to undo. */
 static bool undo_unfinished_copy(struct service *s, const struct cli_args *args)
 {
-	json_t *nodes = json_array();
-	const json_t *status = call_get_status(s->cli), *node;
-	bool unfinished = false;
-
-	for (size_t i = 0; i < json_array_size(s->replicas); i++)
-		unfinished |= !field_get_bool(json_array_get(s->replicas, i), "in_use");
-	if (!unfinished)
+	if (!service_find_unfinished_copy(s))
 		return false;
-	if (service_has_moved_data(s))
-		cli_fail_exit(
-			s->cli, CLI_FAILED, "NotChanged",
-			"the data of %s are on its volumes, and the originals may be outdated. To "
-			"use the volumes, repeat 'holdfast service add' with --replicate",
-			s->unit);
-	field_each (node, status, "nodes")
-		if (field_get_bool(node, "can_host"))
-			(void)json_array_append(nodes, json_object_get(node, "name"));
-	s->plan = json_pack("{s:o}", "nodes", nodes);
 	text_printf(cli_progress_stream(s->cli),
 		    "An unfinished copy of the data of %s will be deleted.\n", s->unit);
 	if (cli_has_option(args, "dry-run"))
@@ -431,8 +386,8 @@ static bool undo_unfinished_copy(struct service *s, const struct cli_args *args)
 	return true;
 }
 
-/* The volumes carry the name of the unit that does the work, of which s->name may be an alias. */
-static void find_volumes_of_service(struct service *s, json_t *names)
+/* Volumes and guards belong to the unit that does the work, of which s->name may be an alias. */
+static void find_storage_of_service(struct service *s, json_t *names)
 {
 	struct cli quiet = cli_copy_quiet(s->cli);
 	const json_t *resolved =
@@ -441,20 +396,22 @@ static void find_volumes_of_service(struct service *s, json_t *names)
 
 	s->unit =
 		*field_get_string(resolved, "main") ? field_get_string(resolved, "main") : s->name;
-	service_find_copies(s);
-	s->unit = json_array_size(s->replicas) ? s->unit : s->name;
-	(void)json_object_set(s->options, "replicas", s->replicas);
+	(void)json_object_set_new(s->options, "replicas", service_list_volumes(s));
 }
 
 enum cli_exit cli_service_remove(struct cli *cli, const struct cli_args *args)
 {
 	bool dry_run = cli_has_option(args, "dry-run");
-	struct service s = {.cli = cli, .options = json_object(), .replicas = json_array()};
+	struct service s = {.cli = cli, .options = json_object()};
 	json_t *names = begin_command(&s, args);
+	const char *working_unit;
 
-	find_volumes_of_service(&s, names);
+	find_storage_of_service(&s, names);
 	if (undo_unfinished_copy(&s, args))
 		return cli->json ? print_json_result(&s, false, NULL) : CLI_OK;
+	working_unit = s.unit;
+	if (!json_array_size(field_get_array(s.options, "replicas")))
+		s.unit = s.name;
 	service_make_plan(&s, "remove-service");
 	validate_plan(&s);
 	text_printf(
@@ -473,7 +430,7 @@ enum cli_exit cli_service_remove(struct cli *cli, const struct cli_args *args)
 	text_printf(cli->out, dry_run ? "%s was not changed.\n" : "%s was removed.\n", s.unit);
 	if (!dry_run) {
 		print_disabled_units(&s);
-		print_kept_volumes(&s);
+		service_print_kept_data(&s, working_unit);
 	}
 	return CLI_OK;
 }

@@ -5,10 +5,11 @@
 /*
  * The parts of `holdfast service add` (docs/design/applications.md). service.c has the commands and
  * the plan, nodes.c inspects and prepares the nodes, disk.c deals with the shared disk,
- * replicas.c and migrate.c with --replicate, and start.c follows the start.
+ * migration.h declares the move of data, and start.c follows the start.
  */
 
 #include "cli/cli.h"
+#include "cli/service/migration.h"
 #include "lib/util/time.h"
 
 #define SERVICE_UNIT_SIZE 256
@@ -23,23 +24,15 @@ struct service {
 	const json_t *resolved;	      /* the output of the step "resolve" */
 	const char *old_text;	      /* the configuration from which the plan was made */
 	const char *new_text;	      /* the configuration with the service; NULL before that */
-	const char *mount_point;      /* of the disk to add, or NULL */
+	const char *mount_point;      /* of --mount-point, or NULL */
 	json_t *options;	      /* the input of the plan */
 	const json_t *plan;
 	json_t *check;	 /* the protocol and port of --check, or NULL */
 	bool unchecked;	 /* --check none */
 	bool local_data; /* --local-data without directories */
 
-	/*
-	 * The directories of --replicate, or NULL. Each is {"directory", "volume", "bytes",
-	 * "exists", "complete", "since", "copied", "contents"}. "contents" is by node.
-	 */
-	json_t *replicas;
-	const char *replica_nodes[2];
-	size_t source; /* the index of the node whose data count */
-	const char *volume_group, *empty_disk;
-	bool chooses_directories; /* The search for data must not resolve an account's links. */
-	bool lacks_group[2];	  /* The volume group must be created on `empty_disk`. */
+	struct migration *migration; /* NULL unless data move to a disk or volume */
+	bool chooses_directories;    /* The search for data must not resolve an account's links. */
 
 	/* What the inspection of the nodes has found. */
 	bool joins_group;	/* the address belongs to a group that already runs */
@@ -58,7 +51,7 @@ struct service {
 	uint64_t timeout_us; /* for the start */
 	const char *node;    /* where the service has started, or NULL */
 	bool interrupted;
-	bool stopped_group; /* --replicate has stopped the group of a protected service */
+	bool stopped_group; /* A protected service was stopped to move its data. */
 	char failure[SERVICE_LINE_SIZE];
 };
 
@@ -144,33 +137,6 @@ void service_accept_local_directories(const struct service *s);
  * data that still need a disk, it only prints those accounts.
  */
 void service_check_disk(struct service *s);
-/* Prints the commands that move s->data to a shared disk. */
-void service_print_disk_advice(const struct service *s);
-
-/* ---- replicas.c ---- */
-
-/* Fills in s->replicas and the fields that follow it. Exits if they cannot be replicated. */
-void service_plan_replicas(struct service *s, const struct cli_args *args);
-void service_print_replicas(const struct service *s, FILE *out);
-/* Lists in s->replicas the volumes that were created for s->unit, with "in_use". */
-void service_find_copies(struct service *s);
-/* For a command without --replicate: exits if the unit's data were moved to a volume earlier. */
-void service_refuse_unused_volumes(struct service *s);
-/* Returns the notes of a volume that was created for the unit, or NULL. The caller owns them. */
-json_t *service_read_volume_notes(const json_t *volume, const char *unit);
-
-/* ---- migrate.c: a bool result is false with s->failure ---- */
-
-/* Creates the volumes, and runs the first pass of the copy. */
-bool service_copy_while_running(struct service *s);
-/* Guards the stopped units, copies the rest, renames the originals, and plans again. */
-bool service_switch_to_volumes(struct service *s);
-/* Returns whether a volume may have newer data than its original. */
-bool service_has_moved_data(const struct service *s);
-/* Ends the incomplete copies and removes their guards, so that the service can start again. */
-void service_abandon_copies(struct service *s);
-/* Deletes the volumes of those copies. Counts in s->problems the volumes that are left. */
-void service_delete_copies(struct service *s);
 
 /* ---- start.c ---- */
 

@@ -451,15 +451,13 @@ static void remove_from_cluster(const struct service *s)
 static _Noreturn void keep_moved_data(const struct service *s)
 {
 	if (s->new_text)
-		cli_fail_exit(
-			s->cli, CLI_FAILED, "NotUndone",
-			"%s stays in the cluster, because its data are now on volumes: %s. Check: "
-			"holdfast status",
-			s->unit, s->failure);
-	cli_fail_exit(
-		s->cli, CLI_FAILED, "NotUndone",
-		"%s is stopped, and its data are on volumes: %s. Repeat this command to finish",
-		s->unit, s->failure);
+		cli_fail_exit(s->cli, CLI_FAILED, "NotUndone",
+			      "%s stays in the cluster, because its data have moved: %s. Check: "
+			      "holdfast status",
+			      s->unit, s->failure);
+	cli_fail_exit(s->cli, CLI_FAILED, "NotUndone",
+		      "%s is stopped, and its data have moved: %s. Repeat this command to finish",
+		      s->unit, s->failure);
 }
 
 static bool change_group(struct service *s, const char *verb)
@@ -481,13 +479,14 @@ static _Noreturn void undo_addition(struct service *s)
 		keep_moved_data(s);
 	if (s->new_text)
 		remove_from_cluster(s);
-	if (s->replicas)
+	if (s->migration)
 		service_abandon_copies(s);
 	if (s->stopped_group)
 		(void)change_group(&(struct service){.cli = s->cli, .plan = s->plan}, "start");
 	else if (!field_get_bool(s->plan, "protected"))
 		service_restore_nodes(s);
-	service_delete_copies(s);
+	if (s->migration)
+		service_delete_copies(s);
 	cli_fail_exit(s->cli, CLI_FAILED, "Undone", "%s was not added: %s", s->unit, s->failure);
 }
 
@@ -578,12 +577,12 @@ static bool apply_addition(struct service *s)
 {
 	bool confirmed;
 
-	if (!s->replicas && service_is_interrupted(s))
+	if (!s->migration && service_is_interrupted(s))
 		return false;
 	if (!service_is_config_active(s->cli, s->old_text))
 		return fail(s, "the configuration has changed meanwhile. Repeat this command");
 	confirmed = service_apply_text(s->cli, field_get_string(s->plan, "text"),
-				       s->replicas ? "--stop-groups" : NULL, PRINT_ALWAYS);
+				       s->migration ? "--stop-groups" : NULL, PRINT_ALWAYS);
 	if (!confirmed && s->cli->failure == CLI_FAILED &&
 	    service_is_config_active(s->cli, s->old_text))
 		return fail(s, "the nodes did not accept the new configuration");
@@ -604,16 +603,18 @@ static bool stop_protected_service(struct service *s)
 						 field_get_string(s->plan, "group"));
 
 	if (*field_get_string(group, "current") &&
-	    !field_equals(group, "current", s->replica_nodes[s->source]))
+	    !field_equals(group, "current", s->migration->nodes[s->migration->source]))
 		return fail(s, "the service has moved to another node meanwhile");
 	s->stopped_group = !field_equals(group, "status", "Offline");
+	if (s->migration->kind == STORAGE_OF_GROUP)
+		return service_stop_units(s);
 	return change_group(s, "stop");
 }
 
-static void replicate_protected_service(struct service *s)
+static void move_data_of_protected_service(struct service *s)
 {
 	if (!service_copy_while_running(s) || !stop_protected_service(s) ||
-	    !service_switch_to_volumes(s) || !apply_addition(s) || !change_group(s, "start"))
+	    !service_switch_to_storage(s) || !apply_addition(s) || !change_group(s, "start"))
 		undo_addition(s);
 	s->node = field_get_string(field_find_by_name(call_get_status(s->cli), "groups",
 						      field_get_string(s->plan, "group")),
@@ -650,11 +651,11 @@ void service_carry_out_plan(struct service *s)
 {
 	service_defer_signals();
 	if (field_get_bool(s->plan, "protected")) {
-		replicate_protected_service(s);
+		move_data_of_protected_service(s);
 		return;
 	}
-	if ((s->replicas && !service_copy_while_running(s)) || !service_prepare_nodes(s) ||
-	    (s->replicas && !service_switch_to_volumes(s)))
+	if ((s->migration && !service_copy_while_running(s)) || !service_prepare_nodes(s) ||
+	    (s->migration && !service_switch_to_storage(s)))
 		undo_addition(s);
 	if (!add_and_start(s) && !retry_without_isolation(s))
 		undo_addition(s);

@@ -69,7 +69,8 @@ int edit_add_group_main(int argc, char **argv);
  * "start_limit_us" and "stop_limit_us" in the input are the units' own timeouts. Without a mode,
  * the units get best-effort isolation if that lets their group be parked, unless the input has a
  * reason in "not_isolated_because". With "delay_needs_parking", a group that cannot be parked gets
- * no failover_delay.
+ * no failover_delay. "binds" lists the directories to mount from the new disk, or else from the file
+ * system on "storage". New file systems get the "mount_options".
  *
  * `complete-service` takes the same input, with the measured "start_us", the part of it that is due
  * to a busy host ("contention_us"), "has_data" and the "checks" and "container_checks" that each
@@ -87,8 +88,8 @@ int unit_step_main(int argc, char **argv);
  */
 int container_check_main(int argc, char **argv);
 /*
- * `copy VOLUME SINCE` copies the directory $SOURCE to a volume. SINCE is 0 for the first pass,
- * which creates the file system, and otherwise the Unix time at which that pass began.
+ * `copy` copies a directory to a disk or volume, or deletes that copy. $COPY has the input of the
+ * step "begin-copy".
  */
 int migrate_copy_main(int argc, char **argv);
 /* The subcommand `observe` runs until the daemon ends it (include/ipc/observer.h). */

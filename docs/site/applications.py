@@ -20,9 +20,9 @@ not listed.
 The commands assume a cluster with [fencing](fencing.md) or watchdogs. In a cluster with only a
 witness, add `--isolate`.
 
-If the application has data, the command first refuses, and prints the commands that move the data
-to a [shared disk](service.md#data). It also finds directories that are not listed here.
-An argument with `VERSION` needs the installed version, as in `php8.2-fpm`.
+If the application has data, the command first refuses, and names the options that move the data
+to a [shared disk or a volume](service.md#data). It also finds directories that are not listed
+here. An argument with `VERSION` needs the installed version, as in `php8.2-fpm`.
 
 The names and paths are those of Debian. The profiles also have those of RHEL, which are untested.
 

@@ -177,7 +177,7 @@ def test_application(pair, name):
     s.configure()
     if s.app.data:
         c.run('n1', f'mkfs.ext4 -q {DISK}')
-        options = follow_disk_advice(c, s.expect_data_refusal())
+        options = follow_disk_advice(s.expect_data_refusal())
     s.add(options)
     s.write()
     s.move()
@@ -186,7 +186,7 @@ def test_application(pair, name):
 
     s.write()
     if s.app.data:
-        c.cut_power(s.owner, options.split()[-1])
+        c.cut_power(s.owner, f'/var/lib/holdfast-data/{s.group}-disk')
     else:
         c.die(s.owner)
     if 'unsynced' in PROFILES.get(name, {}):

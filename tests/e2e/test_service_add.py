@@ -39,13 +39,11 @@ class Hosts(Services):
         return [event for event in self.events('n1', name) if event.get('monitor')]
 
 
-def follow_disk_advice(c, refusal):
-    """Runs the commands that a refusal gives for a shared disk, and returns the options to add. The
-    data of n1 count."""
-    for where, commands in re.findall(r'(?m)^  (On .*):\n((?:    .*\n)+)', refusal):
-        for node in HOSTS if 'all nodes' in where else ['n1']:
-            c.run(node, f'DISK={DISK}\n{commands}')
-    return re.search(r'--disk \$DISK --mount-point .*', refusal)[0].replace('$DISK', DISK)
+def follow_disk_advice(refusal):
+    """Returns the options that a refusal asks for, with a shared disk. The data of n1 count."""
+    assert '- Add --disk DEVICE' in refusal, refusal
+    named = re.findall(r'(?m)^  (/(?!var/|srv/|opt/).*)', refusal)
+    return f'--disk {DISK} --from n1' + f' --data {",".join(named)}' * bool(named)
 
 
 @pytest.fixture
@@ -212,7 +210,7 @@ def test_disk_must_have_the_data(use_cluster):
     c.refuses(f'{with_disk} --local-data', 'n1: the disk would hide')
     c.run('n1', 'systemctl stop app; umount /srv/app')
 
-    options = follow_disk_advice(c, c.run('n1', add, status=1))
+    options = follow_disk_advice(c.run('n1', add, status=1))
     c.refuses(f'{add} {options} --dry-run', 'All checks passed', status=0)
     c.run('n1', f'{add} {options}')
     for node in HOSTS[::-1]:

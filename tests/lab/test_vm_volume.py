@@ -175,7 +175,7 @@ def test_protected_samba_gets_its_files_replicated():
     )
     describe = 'cd /srv/files; stat -c "%N %U %h %a %Y" *; getfacl a; getfattr -d a'
     before = guest(first, describe)
-    replicate = 'holdfast service add smbd --replicate --size 100M --yes'
+    replicate = 'holdfast service add smbd --replicate --size 200M --yes'
     guest(first, 'systemd-run --unit=writer -p StandardOutput=append:/srv/files/a sleep 1d')
     assert 'another program still writes to /srv/files/' in refusal(3, replicate)
     guest(first, 'systemctl stop writer; systemctl is-active smbd')
@@ -187,6 +187,11 @@ def test_protected_samba_gets_its_files_replicated():
     fetch = 'smbclient', '-N', f'//{SHARE}/files', '-c', 'get a -'
     assert 'old' in wait('the file', lambda: run_client(*fetch))
     assert 'local-data' not in problems()
+
+    guest(3 - first, 'mkdir /srv/more; echo later >/srv/more/a')
+    guest(3, 'holdfast service add smbd --data /srv/more --yes')
+    assert guest(owner('smbd'), 'cat /srv/more/a') == 'later\n'
+    guest(3, f'holdfast group move smbd vm{3 - first} --wait')
 
     # The original is outdated now, so neither a removal nor a repetition may return to it.
     guest(3 - first, 'echo new >/srv/files/a')

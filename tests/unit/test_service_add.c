@@ -132,6 +132,45 @@ TEST(removal_keeps_the_resources_that_the_administrator_has_added)
 	}
 }
 
+#define VOLUME                                        \
+	"storage = { volume_group = \"vg\"; };\n"     \
+	"managed = { uuid = \"0\"; last_id = 1; };\n" \
+	"volumes = ( { name = \"v\"; id = 1; size = \"8MiB\"; nodes = [ \"n1\", \"n2\" ]; } );\n"
+#define BINDS "'disk': '/dev/disk/by-id/wwn-1', 'binds': ['/var/lib/a-b', '/srv/c']"
+
+TEST(directories_are_bound_from_one_disk)
+{
+	json_auto_t *reply =
+		run_tool("add-service", WITH_WITNESS, ADDRESS ", " BINDS ", 'mode': 'isolate'");
+	const char *text = field_get_string(reply, "text");
+
+	assert_has(text,
+		   "source = \"/var/lib/holdfast-data/hf-test-disk/.holdfast/var-lib-a%2db\";");
+	assert_has(text, "depends = [ \"hf-test-ip\", \"hf-test-disk\", \"hf-test-dir2\" ];");
+	assert_has(text, "park_timeout");
+	assert_true(string_array_contains(field_get_array(reply, "mount_points"), "/srv/c"));
+
+	text = plan("add-service", text,
+		    "'binds': ['/srv/d'], 'storage': '/var/lib/holdfast-data/hf-test-disk'");
+	assert_has(text, "srv-d\"; depends = \"hf-test-dir2\";");
+	assert_has(text, "\"hf-test-disk\", \"hf-test-dir3\" ];");
+	assert_lacks(plan("remove-service", text, "'mode': ''"), "hf-test");
+}
+
+TEST(directories_are_bound_from_one_volume_once_it_exists)
+{
+	static const char fields[] =
+		ADDRESS ", 'mode': 'isolate', 'binds': ['/srv/a', '/srv/b'], "
+			"'replicas': [{'volume': 'v', 'directory': '/var/lib/holdfast-data/v'}], "
+			"'storage': '/var/lib/holdfast-data/v'";
+	const char *text = plan("add-service", WITH_WITNESS VOLUME,
+				format_text("%s, 'volumes_exist': true", fields));
+
+	assert_has(text, "source = \"/var/lib/holdfast-data/v/.holdfast/srv-b\";");
+	assert_has(text, "\"v-fs\", \"hf-test-dir2\" ];");
+	assert_has(plan("add-service", WITH_WITNESS, fields), "depends = [ \"hf-test-ip\" ];");
+}
+
 #define COMPLETE(text, fields) plan("complete-service", text, "'checks': {}, " fields)
 
 TEST(service_with_data_waits_for_a_paused_node_even_if_it_cannot_be_parked)
@@ -511,18 +550,4 @@ TEST(one_node_that_needs_the_mounts_of_the_host_decides)
 
 	EACH (row, rows)
 		expect_outcome(row, CLI_OK);
-}
-
-/* The service's account chooses these names, and the administrator runs the advice as root. */
-TEST(advice_quotes_the_names_of_directories)
-{
-	static const struct situation rows[] = {
-		{"{'n1 find-data': {'data': ['/srv/$(id)']}}",
-		 .message = "--mount-point '/srv/$(id)'\n"},
-		{"{'n1 find-data': {'data': ['/srv/a\\u0027b']}}",
-		 .message = "--mount-point '/srv/a'\\''b'\n"},
-	};
-
-	EACH (row, rows)
-		expect_outcome(row, CLI_FAILED);
 }

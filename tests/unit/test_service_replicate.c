@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * `holdfast service add --replicate` (docs/design/applications.md, "Moving data to a volume"). The
+ * `holdfast service add --replicate` (docs/design/applications.md, "Moving data to the storage"). The
  * real command runs the real steps, mkfs.ext4 and rsync. The volume is a loop device, and each of
  * the nodes n1 and n2 has its own /run/srv and its own units. The daemon and systemd are faked.
  */
@@ -23,7 +23,8 @@
 #define UNIT	  "app.service"
 #define DIRECTORY "/run/srv/data"
 #define DEVICE	  VOLUME_DEVICES "app-data"
-#define GUARD	  "units/" UNIT ".d/holdfast-app-data.conf"
+#define GUARDS	  "units/" UNIT ".d/holdfast-data+*.conf"
+#define COPY	  "mounted/.holdfast/run-srv-data"
 /* The command ends with this code when it applies the configuration that starts the service. */
 #define APPLIED	    100
 #define NOSYMFOLLOW 0x2000 /* a flag of statvfs() that glibc lacks */
@@ -42,7 +43,8 @@ static struct world {
 	int rsync_status[2];	    /* of each pass, if not 0 */
 	bool copy_is_terminated;    /* in its last pass */
 	bool config_is_refused;
-	bool finds_no_data; /* --replicate names no directory, and the search finds none */
+	const char *more_data; /* the value of --data */
+	bool finds_no_data;    /* --replicate names no directory, and the search finds none */
 
 	/* The state of the cluster. */
 	char notes[256]; /* of the volume; empty if it does not exist */
@@ -69,7 +71,6 @@ static const char *get_word(const json_t *command, size_t i)
 static void run_transient_unit(const json_t *command)
 {
 	size_t n = json_array_size(command);
-	const char *argv[] = {"copy", get_word(command, n - 2), get_word(command, n - 1), NULL};
 	pid_t pid = must_fork();
 
 	if (pid != 0) {
@@ -87,7 +88,7 @@ static void run_transient_unit(const json_t *command)
 	}
 	(void)dup2(STDOUT_FILENO, STDERR_FILENO);
 	program_invocation_short_name = (char *)"holdfast";
-	exit(migrate_copy_main(3, (char **)argv));
+	exit(migrate_copy_main(1, NULL));
 }
 
 FAKE(bool, application_run)
@@ -343,12 +344,12 @@ static enum cli_exit plan_and_replicate(struct cli *cli, const struct cli_args *
 		.plan = json_pack("{s:[s, s], s:s, s:s, s:s, s:b}", "nodes", "n1", "n2", "stem",
 				  "app", "group", "app", "volume_group", "vg", "protected",
 				  w->is_protected),
-		.replicas = json_array(),
 		.instances = json_pack("[{s:s, s:s, s:b, s:b}]", "node", "n1", "unit", UNIT,
 				       "running", w->running, "stop", true),
 	};
 
-	service_plan_replicas(&s, args);
+	service_read_storage_options(&s, args);
+	service_plan_migration(&s, args);
 	service_carry_out_plan(&s);
 	return CLI_OK;
 }
@@ -365,6 +366,7 @@ static const char *replicate_from(const char *node, int wanted_code)
 	args.value[cli_find_option(args.options, "--replicate") - args.options] =
 		w->finds_no_data ? "" : DIRECTORY;
 	args.value[cli_find_option(args.options, "--from") - args.options] = node;
+	args.value[cli_find_option(args.options, "--data") - args.options] = w->more_data;
 	*w->log = '\0';
 	w->passes = 0;
 	code = (int)cli_run_function_in_child(&cli, plan_and_replicate, &args, false);
@@ -384,6 +386,12 @@ static bool exists(const char *name)
 	return access(in_scratch(name), F_OK) == 0;
 }
 
+static const char *read_guards(const char *node)
+{
+	shell_in_scratch("cat %s/" GUARDS " >guards", node);
+	return scratch_read("guards");
+}
+
 static void mount_volume(void)
 {
 	assert_int_equal(mount(DEVICE, in_scratch("mounted"), "ext4", MS_RDONLY, NULL), 0);
@@ -401,7 +409,7 @@ static void expect_volume_to_equal(const char *directory)
 	shell_in_scratch("list() { cd $1; find . -printf '%%p %%y %%U:%%G %%m %%l ' "
 			 "\\( -type f -printf '%%n %%T@' -o -true \\) -printf '\\n' | sort; "
 			 "find . -type f -exec cksum {} + | sort; }; "
-			 "(list %s) >wanted; (list mounted) | diff wanted -",
+			 "(list %s) >wanted; (list " COPY ") | diff wanted -",
 			 directory);
 	unmount_volume();
 	assert_has(w->notes, "\"complete\":true");
@@ -424,7 +432,7 @@ static void expect_undone(const char *message)
 TEST(volume_has_the_last_writes_of_the_service, setup, teardown)
 {
 	for (int is_protected = 0; is_protected < 2; is_protected++) {
-		shell_in_scratch("rm -r n1/data*; mkdir n1/data; cd n1/data; "
+		shell_in_scratch("rm -rf n1/data* n?/units/*; mkdir n1/data; cd n1/data; "
 				 "for f in table deleted log turns; do echo first >$f; done");
 		*w = (struct world){.loop = w->loop, .owner = "n1", .running = true};
 		w->is_protected = is_protected;
@@ -455,10 +463,10 @@ TEST(copy_keeps_owners_modes_links_and_attributes, setup, teardown)
 	(void)replicate(APPLIED);
 	expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
 	mount_volume();
-	assert_int_equal(getxattr(in_scratch("mounted/table"), "trusted.a", value, 1), 1);
-	assert_int_equal(getxattr(in_scratch("mounted/table"), "system.posix_acl_access", value,
-				  sizeof value),
-			 sizeof acl);
+	assert_int_equal(getxattr(in_scratch(COPY "/table"), "trusted.a", value, 1), 1);
+	assert_int_equal(
+		getxattr(in_scratch(COPY "/table"), "system.posix_acl_access", value, sizeof value),
+		sizeof acl);
 	unmount_volume();
 
 	/* The service's account must not be able to redirect root's rsync with a link. */
@@ -475,8 +483,23 @@ TEST(originals_are_kept_and_units_need_the_volume, setup, teardown)
 	assert_string_equal(scratch_read("n1/data" ORIGINAL_SUFFIX "/table"), "first\n");
 	assert_string_equal(scratch_read("n2/data" ORIGINAL_SUFFIX "2/table"), "standby\n");
 	shell_in_scratch("rmdir n1/data n2/data");
-	assert_has(scratch_read("n1/" GUARD), "\nConditionPathIsMountPoint=" DIRECTORY "\n");
-	assert_has(scratch_read("n2/" GUARD), "\nConditionPathIsMountPoint=" DIRECTORY "\n");
+	assert_has(read_guards("n1"), "\nConditionPathIsMountPoint=" DIRECTORY "\n");
+	assert_has(read_guards("n2"), "\nConditionPathIsMountPoint=" DIRECTORY "\n");
+}
+
+TEST(several_directories_share_one_volume, setup, teardown)
+{
+	shell_in_scratch("mkdir -p n1/a-b n1/a/b; echo one >n1/a-b/file; echo two >n1/a/b/file");
+	w->more_data = "/run/srv/a-b,/run/srv/a/b," DIRECTORY "/inside";
+	shell_in_scratch("mkdir n2/a");
+	(void)replicate(APPLIED);
+	assert_null(strstr(strstr(w->log, "VolumeCreate") + 1, "VolumeCreate"));
+	expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
+	mount_volume();
+	shell_in_scratch(
+		"cd mounted/.holdfast; test $(stat -c %%a .) = 700; test $(ls | wc -l) = 3; "
+		"grep -q one run-srv-a%%2db/file; grep -q two run-srv-a-b/file");
+	unmount_volume();
 }
 
 /* ---- before the point of no return ---- */
@@ -560,7 +583,7 @@ TEST(last_pass_needs_a_service_that_has_stopped_everywhere, setup, teardown)
 TEST(last_pass_needs_the_guard_on_every_node, setup, teardown)
 {
 	w->failing_step = "n2 add-guard";
-	expect_undone("without its volume");
+	expect_undone("without its storage");
 }
 
 TEST(copy_needs_the_volume_on_the_source_node, setup, teardown)
@@ -581,9 +604,11 @@ TEST(service_that_has_moved_meanwhile_is_not_switched, setup, teardown)
 
 static void expect_only_the_volume_to_count(void)
 {
-	assert_has(replicate(CLI_FAILED), "its data are on volumes");
+	assert_has(replicate(CLI_FAILED), "its data have moved");
 	assert_false(w->running);
-	assert_true(*w->notes && exists("n1/" GUARD) && exists("n2/" GUARD));
+	assert_true(*w->notes);
+	assert_has(read_guards("n1"), "complete=yes");
+	assert_has(read_guards("n2"), "complete=yes");
 }
 
 TEST(complete_volume_is_neither_deleted_nor_copied_again, setup, teardown)
@@ -601,16 +626,24 @@ TEST(complete_volume_is_neither_deleted_nor_copied_again, setup, teardown)
 	expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
 }
 
-TEST(originals_stay_until_the_volume_is_known_to_be_complete, setup, teardown)
+TEST(guards_outweigh_notes_that_say_that_the_volume_is_incomplete, setup, teardown)
 {
 	w->failing_step = "call VolumeModify";
 	expect_only_the_volume_to_count();
 	assert_true(exists("n1/data/table"));
 
-	/* The notes still say that the copy is incomplete, so a repetition copies again. */
-	shell_in_scratch("echo later >n1/data/table");
 	w->failing_step = NULL;
 	(void)replicate(APPLIED);
+	assert_int_equal(w->passes, 0);
+	expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
+}
+
+/* Without its guards, nothing says whether the copy or the original is current. */
+TEST(copy_that_no_guard_accounts_for_is_not_replaced, setup, teardown)
+{
+	(void)replicate(APPLIED);
+	shell_in_scratch("rm n?/" GUARDS "; echo other >n1/data/table");
+	assert_has(replicate(CLI_FAILED), "already has the directory .holdfast/run-srv-data");
 	expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
 }
 
@@ -637,7 +670,7 @@ TEST(notes_alone_select_no_directory_and_skip_no_copy, setup, teardown)
 	forge_notes("/run/srv/other", true);
 	expect_notes_to_be_refused("neither node has");
 	forge_notes("/run/srv/other", false);
-	expect_notes_to_be_refused("--replicate=");
+	expect_notes_to_be_refused("unfinished copy");
 	forge_notes(DIRECTORY, true);
 	expect_notes_to_be_refused("neither node has");
 }
@@ -658,11 +691,33 @@ TEST(notes_cannot_complete_a_copy_whose_last_pass_has_failed, setup, teardown)
 	w->copy_is_terminated = true;
 	w->failing_step = "n1 undo-copy";
 	(void)replicate(CLI_FAILED);
-	assert_true(exists("n1/" GUARD));
+	assert_lacks(read_guards("n1"), "complete");
 	w->failing_step = NULL;
+	w->copy_is_terminated = false;
+	(void)strcpy(w->notes, "{\"unit\":\"" UNIT "\",\"complete\":true}");
+	shell_in_scratch("echo later >n1/data/table");
+	(void)replicate(APPLIED);
+	expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
+}
+
+/* An earlier version has mounted one volume on each directory. */
+TEST(volume_of_one_directory_is_used_again, setup, teardown)
+{
+	shell_in_scratch("mkdir n1/other n2/other n1/units/" UNIT
+			 ".d; touch n1/other/file n2/other/file;"
+			 "cd n1/units/" UNIT ".d; touch holdfast-app-data.unfinished; printf "
+			 "'# Written by Holdfast.\\n[Unit]\\nConditionPathIsMountPoint=" DIRECTORY
+			 "\\n' >holdfast-app-data.conf");
 	forge_notes(DIRECTORY, true);
-	assert_has(replicate(CLI_FAILED), "says that it is not");
-	assert_true(exists("n1/data/table"));
+	expect_notes_to_be_refused("says that it is not");
+	shell_in_scratch("rm n1/units/*/*.unfinished");
+	forge_notes("/run/srv/other", true);
+	expect_notes_to_be_refused("neither node has");
+	forge_notes(DIRECTORY, true);
+	(void)replicate(APPLIED);
+	assert_int_equal(w->passes, 0);
+	assert_lacks(w->log, "VolumeCreate");
+	assert_true(exists("n1/data" ORIGINAL_SUFFIX "/table"));
 }
 
 TEST(repetition_finds_the_directory_of_a_complete_volume, setup, teardown)
@@ -671,9 +726,9 @@ TEST(repetition_finds_the_directory_of_a_complete_volume, setup, teardown)
 	expect_only_the_volume_to_count();
 	w->failing_step = NULL;
 	w->finds_no_data = true;
-	shell_in_scratch("rm n2/" GUARD);
+	shell_in_scratch("rm n2/" GUARDS);
 	(void)replicate(APPLIED);
-	assert_true(exists("n2/" GUARD));
+	assert_has(read_guards("n2"), "complete=yes");
 	expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
 }
 

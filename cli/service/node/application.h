@@ -118,7 +118,7 @@ struct application_data application_find_data(const char *unit, const json_t *pr
 bool application_is_mount_point(const char *path);
 /* Ends the name of a directory whose data were moved to a volume. */
 #define ORIGINAL_SUFFIX ".before-holdfast"
-/* Runs a step of `service add --replicate` (migrate.c). Returns NULL for any other step. */
+/* Runs a step that moves data (migrate.c). Returns NULL for any other step. */
 json_t *migrate_run_step(const char *unit, const char *step, const json_t *input);
 
 /* ---- disk.c ---- */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Finds the files that a shared disk would hide, and the accounts that must match between nodes. */
-#include "cli/service/node/application.h"
+#include "cli/service/node/migrate.h"
 #include "lib/util/time.h"
 
 #include <errno.h>
@@ -116,7 +116,7 @@ json_t *application_resolve_accounts(const json_t *input)
 }
 
 /* Without the replay of its journal, the mount writes nothing, even if the disk is in use. */
-static void mount_for_reading(const char *device)
+const char *application_mount_for_reading(const char *device)
 {
 	json_auto_t *command = json_pack("[s, s, s, s, s, s, s]", "/bin/mount", "--no-mtab",
 					 "--options=ro,norecovery,nodev,noexec,nosuid", "--source",
@@ -127,6 +127,7 @@ static void mount_for_reading(const char *device)
 	if (!application_run(command, NULL, MOUNT_TIMEOUT_US, true, &output))
 		step_fail("cannot mount %s for reading: %.*s", device, (int)strcspn(output, "\n"),
 			  output);
+	return VIEW;
 }
 
 json_t *application_search_disk(const char *mount_point, const json_t *input)
@@ -136,7 +137,7 @@ json_t *application_search_disk(const char *mount_point, const json_t *input)
 	int top;
 
 	if (!mounted)
-		mount_for_reading(field_get_string(input, "device"));
+		(void)application_mount_for_reading(field_get_string(input, "device"));
 	top = open(mounted ? mount_point : VIEW, O_PATH | O_DIRECTORY | O_CLOEXEC);
 	field_each (file, input, "files")
 		found |= faccessat(top, json_string_value(file) ?: "", F_OK, AT_SYMLINK_NOFOLLOW) ==

@@ -1,46 +1,70 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The steps of `holdfast service add --replicate` that put a directory on a volume
- * (docs/design/applications.md, "Moving data to a volume"). None of them deletes the original.
+ * The steps of `holdfast service add` that put a directory on a disk or volume
+ * (docs/design/applications.md, "Moving data to the storage"). None of them deletes the original.
  */
-#include "cli/service/node/application.h"
+#include "cli/service/node/migrate.h"
 #include "cli/service/node/standby.h"
 #include "include/ipc/volume.h"
 #include "include/proc.h"
 #include "lib/util/clock.h"
-#include "lib/util/file.h"
 #include "lib/util/mountinfo.h"
-#include "lib/util/parse.h"
 #include "lib/util/program.h"
 
 #include <err.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <fts.h>
-#include <glob.h>
 #include <sched.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mount.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 /* With glibc before 2.36, this must follow <sys/mount.h>. */
 #include <linux/fs.h>
 
 /* systemd also reports success for a copy that was ended by SIGTERM. */
-#define LAST_LINE	"The copy is complete."
+#define LAST_LINE	"\nThe copy %s is complete.\n"
 #define TOOL_TIMEOUT_US (30 * USEC_PER_SEC)
 #define LOG_TAIL_SIZE	1024
-#define UNIT_NAME_SIZE	(NAME_SIZE + 32)
+#define UNIT_NAME_SIZE	(FINGERPRINT_SIZE + 32)
 /* The times of files have the granularity of a clock tick, or of the file system. */
 #define MTIME_SLACK_S	  2
 #define CLOCK_TICK_MAX_US 20000
 /* Only the process that copies sees these mounts. */
-#define VIEW   "/tmp"
-#define SOURCE VIEW "/source"
-#define TARGET VIEW "/target"
+#define VIEW	"/tmp"
+#define SOURCE	VIEW "/source"
+#define TARGET	VIEW "/target"
+#define STORAGE VIEW "/storage"
 
-static void run_or_fail(json_t *words)
+/* One run of `holdfast-tool copy`. */
+struct copy {
+	const char *directory, *device;
+	const char *mount_point; /* where the cluster has mounted the device, or "" */
+	json_int_t since;	 /* for the last pass, when the first began; otherwise 0 */
+	bool format;		 /* Create the file system first. */
+	bool replace;		 /* A finished copy is from this attempt, and was never used. */
+	bool discard;		 /* Delete the copy instead of making one. */
+	char id[FINGERPRINT_SIZE];
+};
+
+static struct copy read_copy(const json_t *input)
+{
+	struct copy copy = {.directory = field_get_string(input, "directory"),
+			    .device = field_get_string(input, "device"),
+			    .mount_point = field_get_string(input, "mount_point"),
+			    .since = field_get_int(input, "since"),
+			    .format = field_get_bool(input, "format"),
+			    .replace = field_get_bool(input, "replace"),
+			    .discard = field_get_bool(input, "discard")};
+
+	fingerprint_json(input, copy.id);
+	return copy;
+}
+
+void migrate_run_or_fail(json_t *words)
 {
 	json_auto_t *command = words;
 	_cleanup_free_ char *output = NULL;
@@ -84,9 +108,16 @@ static void resolve_directory(const char *path, char ret[static PATH_MAX])
 		int r = place_open((char *[]){NULL}, wanted, &place);
 		ssize_t n;
 
-		if (r < 0 && r != -ELOOP)
+		if (r < 0 && r != -ELOOP && r != -ENOENT)
 			step_fail("cannot open %.200s: %s", wanted, strerror(-r));
 		place_close(&place);
+		/* A standby may lack the parents too. The bind mount will create them. */
+		if (r == -ENOENT && place.writer == ROOT_ONLY) {
+			if (!contains_path(place.path, wanted) || strstr(wanted, "/.."))
+				break;
+			memcpy(ret, wanted, PATH_MAX);
+			return;
+		}
 		if (r < 0 || place.writer != ROOT_ONLY) {
 			*strrchr(wanted, '/') = '\0';
 			continue;
@@ -105,46 +136,68 @@ static void resolve_directory(const char *path, char ret[static PATH_MAX])
 	step_fail("cannot resolve %.200s", path);
 }
 
+bool migrate_name_copy(const char *directory, char ret[static COPY_NAME_SIZE])
+{
+	size_t n = 0;
+
+	for (const char *c = directory + strspn(directory, "/"); *c; c++) {
+		if (n + sizeof "%2d" > COPY_NAME_SIZE)
+			return false;
+		if (*c == '-' || *c == '%' || *c == '.')
+			n += (size_t)sprintf(ret + n, "%%%02x", *c);
+		else if (*c == '/')
+			ret[n++] = '-';
+		else
+			ret[n++] = *c;
+	}
+	ret[n] = '\0';
+	return n > 0;
+}
+
 static void check_directory(const char *directory)
 {
-	static const char *const needed[] = {"/etc/holdfast", "/var/lib/holdfast", "/usr/libexec"};
+	static const char *const needed[] = {"/etc/holdfast", "/var/lib/holdfast", "/usr/libexec",
+					     "/etc/systemd/system", STORAGE_MOUNT_POINTS};
 	_cleanup_(mountinfo_close) struct mountinfo table =
 		mountinfo_open(AT_FDCWD, MOUNTINFO_SELF);
 	const struct mountinfo_entry *mount;
-	char resolved[PATH_MAX];
+	char resolved[PATH_MAX], name[COPY_NAME_SIZE];
 	struct stat st;
 
 	resolve_directory(directory, resolved);
 	if (strcmp(resolved, directory) != 0)
 		step_fail("%.200s leads to %.200s here", directory, resolved);
 	for (const char *c = directory; *c; c++)
-		if ((unsigned char)*c < ' ' || *c == '\\')
+		if ((unsigned char)*c < ' ' || *c == '\\' || strcmp(c, " ") == 0)
 			step_fail("the name %.200s has a character that systemd rejects",
 				  directory);
 	for (size_t i = 0; i < sizeof needed / sizeof *needed; i++)
 		if (contains_path(directory, needed[i]))
-			step_fail("%s cannot be replicated, because it contains %s", directory,
+			step_fail("%s cannot be moved, because it contains %s", directory,
 				  needed[i]);
+	if (!migrate_name_copy(directory, name))
+		step_fail("the name %.200s is too long", directory);
 	while ((mount = mountinfo_next(&table)))
-		if (contains_path(directory, mount->target))
-			step_fail("%.200s cannot be replicated while %.200s is mounted", directory,
+		if (contains_path(directory, mountinfo_unescape(mount->target, resolved)))
+			step_fail("%.200s cannot be moved while %.200s is mounted", directory,
 				  mount->target);
 	if (lstat(directory, &st) == 0 && (!S_ISDIR(st.st_mode) || st.st_mode & S_ISVTX))
 		step_fail(
 			"%.200s is no directory, or one that all users share. Move the data into a "
-			"directory of their own, and name it with --replicate=DIR",
+			"directory of their own, and name it with --data DIR",
 			directory);
 }
 
-static json_t *inspect_directory(const char *path)
+static json_t *inspect_directory(const char *path, bool format)
 {
-	json_int_t bytes = 0, files = 0, changed_s = 0;
+	json_int_t bytes = 0, used_bytes = 0, files = 0, changed_s = 0;
 	char directory[PATH_MAX], original[PATH_MAX + sizeof ORIGINAL_SUFFIX];
 	const FTSENT *e;
 	FTS *tree;
 
 	json_decref(find_program("rsync", "rsync"));
-	json_decref(find_program("mkfs.ext4", "e2fsprogs"));
+	if (format)
+		json_decref(find_program("mkfs.ext4", "e2fsprogs"));
 	resolve_directory(path, directory);
 	check_directory(directory);
 	tree = fts_open((char *[]){directory, NULL}, FTS_PHYSICAL | FTS_XDEV, NULL);
@@ -153,6 +206,7 @@ static json_t *inspect_directory(const char *path)
 			continue;
 		/* Each file needs an inode, and mkfs.ext4 creates one for each 16 KiB. */
 		bytes += e->fts_statp->st_blocks < 32 ? 16384 : e->fts_statp->st_blocks * 512;
+		used_bytes += e->fts_statp->st_blocks * 512;
 		files += e->fts_info != FTS_D;
 		if (e->fts_info != FTS_D && e->fts_statp->st_mtime > changed_s)
 			changed_s = e->fts_statp->st_mtime;
@@ -160,8 +214,9 @@ static json_t *inspect_directory(const char *path)
 	if (tree)
 		(void)fts_close(tree);
 	(void)snprintf(original, sizeof original, "%s" ORIGINAL_SUFFIX, directory);
-	return json_pack("{s:o, s:b, s:I, s:I, s:I}", "directory", status_string_to_json(directory),
-			 "was_moved", access(original, F_OK) == 0, "bytes", bytes, "files", files,
+	return json_pack("{s:o, s:b, s:I, s:I, s:I, s:I}", "directory",
+			 status_string_to_json(directory), "was_moved", access(original, F_OK) == 0,
+			 "bytes", bytes, "used_bytes", used_bytes, "files", files,
 			 "changed_wall_us", changed_s * (json_int_t)USEC_PER_SEC);
 }
 
@@ -194,103 +249,6 @@ static json_t *set_original_aside(const char *directory)
 	return *name ? json_pack("{s:o}", "original", status_string_to_json(name)) : json_object();
 }
 
-/* ---- the guard, which lets the unit start only on the volume ---- */
-
-struct guard {
-	char directory[PATH_MAX]; /* of the unit's drop-in files */
-	char path[PATH_MAX + NAME_SIZE + 16];
-	char text[2 * PATH_MAX + 128];
-	/* This file exists on the source node from the first pass until the last has succeeded. */
-	char unfinished_path[PATH_MAX + NAME_SIZE + 32];
-};
-
-static struct guard make_guard(const char *unit, const char *volume, const char *directory)
-{
-	struct guard guard = {0};
-	char *at = guard.text;
-
-	if (strchr(unit, '/'))
-		step_fail("invalid unit");
-	(void)snprintf(guard.directory, sizeof guard.directory, "/etc/systemd/system/%.255s.d",
-		       unit);
-	(void)snprintf(guard.path, sizeof guard.path, "%s/holdfast-%s.conf", guard.directory,
-		       volume);
-	(void)snprintf(guard.unfinished_path, sizeof guard.unfinished_path,
-		       "%s/holdfast-%s.unfinished", guard.directory, volume);
-	at += sprintf(at,
-		      "# Written by Holdfast. The data of this unit are on volume %s.\n"
-		      "[Unit]\nConditionPathIsMountPoint=",
-		      volume);
-	for (const char *c = directory; *c && c < directory + PATH_MAX; *at++ = *c++)
-		if (*c == '%')
-			*at++ = '%';
-	*at = '\n';
-	return guard;
-}
-
-static json_t *add_guard(const char *unit, const char *volume, const char *directory)
-{
-	const struct guard guard = make_guard(unit, volume, directory);
-	int r;
-
-	(void)mkdir(guard.directory, 0755);
-	r = file_write_atomic(guard.path, guard.text, strlen(guard.text), NULL);
-	if (r < 0 || chmod(guard.path, 0644) < 0)
-		step_fail("cannot write %s: %s", guard.path, strerror(r < 0 ? -r : errno));
-	run_or_fail(json_pack("[s, s]", "/bin/systemctl", "daemon-reload"));
-	return json_object();
-}
-
-/* Only root can write a guard, so it proves that an administrator has chosen the directory. */
-static json_t *find_guard(const char *unit, const char *volume, const char *directory)
-{
-	_cleanup_free_ char *text = NULL;
-	const struct guard guard = make_guard(unit, volume, directory);
-	size_t n;
-	bool found;
-
-	found = file_load(guard.path, sizeof guard.text, &text, &n, NULL) >= 0 &&
-		strcmp(text, guard.text) == 0;
-	return json_pack("{s:b, s:s, s:s*}", "found", found, "path", guard.path, "unfinished",
-			 access(guard.unfinished_path, F_OK) == 0 ? guard.unfinished_path : NULL);
-}
-
-/* The notes of the volume say the same, but operators can change those. */
-static void record_unfinished_copy(const char *unit, const char *volume)
-{
-	const struct guard guard = make_guard(unit, volume, "");
-	int r;
-
-	(void)mkdir(guard.directory, 0755);
-	r = file_write_atomic(guard.unfinished_path, "", 0, NULL);
-	if (r < 0)
-		step_fail("cannot write %s: %s", guard.unfinished_path, strerror(-r));
-}
-
-static void record_finished_copy(const char *unit, const char *volume)
-{
-	const struct guard guard = make_guard(unit, volume, "");
-
-	(void)unlink(guard.unfinished_path);
-}
-
-static void remove_guards(const char *volume)
-{
-	_cleanup_(globfree) glob_t found = {0};
-	char pattern[NAME_SIZE + 64];
-
-	(void)snprintf(pattern, sizeof pattern,
-		       "/etc/systemd/system/*.d/holdfast-%s.{conf,unfinished}", volume);
-	(void)glob(pattern, GLOB_BRACE, NULL, &found);
-	for (size_t i = 0; i < found.gl_pathc; i++) {
-		if (unlink(found.gl_pathv[i]) < 0)
-			step_fail("cannot delete %s: %s", found.gl_pathv[i], strerror(errno));
-		*strrchr(found.gl_pathv[i], '/') = '\0';
-		(void)rmdir(found.gl_pathv[i]);
-	}
-	run_or_fail(json_pack("[s, s]", "/bin/systemctl", "daemon-reload"));
-}
-
 /* ---- an empty disk ---- */
 
 static json_t *use_empty_disk(const char *device, const char *group)
@@ -307,66 +265,79 @@ static json_t *use_empty_disk(const char *device, const char *group)
 	if (!application_run(probe, NULL, TOOL_TIMEOUT_US, true, &found) || *found)
 		step_fail("%.200s is not empty (%.*s)", device, (int)strcspn(found, "\n"), found);
 	if (*group)
-		run_or_fail(json_pack("[o, s, s, s]", find_program("vgcreate", "lvm2"), "--", group,
-				      device));
+		migrate_run_or_fail(json_pack("[o, s, s, s]", find_program("vgcreate", "lvm2"),
+					      "--", group, device));
 	return json_pack("{s:I, s:i}", "free_bytes", (json_int_t)bytes, "sector_bytes", sector);
 }
 
 /* ---- the copy, in a transient unit, because it may take hours ---- */
 
-static void name_copy(const char *volume, char unit[static UNIT_NAME_SIZE],
-		      char log[static PATH_MAX])
+/* A device has one copy at a time. */
+static void name_job(const char *device, char unit[static UNIT_NAME_SIZE],
+		     char log[static PATH_MAX])
 {
-	(void)snprintf(unit, UNIT_NAME_SIZE, "holdfast-copy-%s.service", volume);
-	(void)snprintf(log, PATH_MAX, "/run/holdfast/copy-%s.log", volume);
+	char id[FINGERPRINT_SIZE];
+
+	fingerprint_data(device, strlen(device), id);
+	(void)snprintf(unit, UNIT_NAME_SIZE, "holdfast-copy-%.12s.service", id);
+	(void)snprintf(log, PATH_MAX, "/run/holdfast/copy-%.12s.log", id);
 }
 
-static json_t *end_copy(const char *volume)
+static json_t *end_copy(const char *device)
 {
 	char unit[UNIT_NAME_SIZE], log[PATH_MAX];
 
-	name_copy(volume, unit, log);
-	run_or_fail(json_pack("[s, s, s, s]", "/bin/sh", "-c",
-			      "systemctl stop \"$0\"; systemctl reset-failed \"$0\"; :", unit));
+	name_job(device, unit, log);
+	migrate_run_or_fail(
+		json_pack("[s, s, s, s]", "/bin/sh", "-c",
+			  "systemctl stop \"$0\"; systemctl reset-failed \"$0\"; :", unit));
 	(void)unlink(log);
 	return json_object();
 }
 
-/* The first pass has no `since`, and returns the one for the last pass. */
-static json_t *begin_copy(const char *volume, const char *directory, json_int_t since)
+/* Returns the "since" for the last pass. systemd would expand parts of a command line. */
+static json_t *begin_copy(const json_t *input)
 {
+	const struct copy copy = read_copy(input);
 	json_int_t now_s = (json_int_t)(clock_wall_us() / USEC_PER_SEC);
+	_cleanup_free_ char *text = check_alloc(json_dumps(input, JSON_ENSURE_ASCII));
 	char unit[UNIT_NAME_SIZE], log[PATH_MAX], tool[PATH_MAX];
 
-	json_decref(end_copy(volume));
-	name_copy(volume, unit, log);
+	if (!copy.discard)
+		check_directory(copy.directory);
+	json_decref(end_copy(copy.device));
+	name_job(copy.device, unit, log);
 	if (program_find_executable("holdfast-tool", tool) < 0)
 		step_fail("holdfast-tool is not installed");
-	run_or_fail(json_pack("[s, s, s, s, s, o, o, s, s, s, o]", "/usr/bin/systemd-run",
-			      "--remain-after-exit", "--unit", unit, "--property=UMask=0077",
-			      json_sprintf("--property=StandardOutput=append:%s", log),
-			      json_sprintf("--setenv=SOURCE=%s", directory), tool, "copy", volume,
-			      json_sprintf("%" JSON_INTEGER_FORMAT, since)));
+	migrate_run_or_fail(json_pack("[s, s, s, s, s, o, o, s, s]", "/usr/bin/systemd-run",
+				      "--remain-after-exit", "--unit", unit,
+				      "--property=UMask=0077",
+				      json_sprintf("--property=StandardOutput=append:%s", log),
+				      json_sprintf("--setenv=COPY=%s", text), tool, "copy"));
 	return json_pack("{s:I}", "since", now_s - MTIME_SLACK_S);
 }
 
 /* rsync ends each report of its progress with a carriage return. */
-static json_t *describe_copy(const char *volume)
+static json_t *describe_copy(const json_t *input)
 {
+	const struct copy copy = read_copy(input);
+	char last_line[sizeof LAST_LINE + FINGERPRINT_SIZE];
 	char unit[UNIT_NAME_SIZE], log[PATH_MAX], tail[LOG_TAIL_SIZE] = "", *line;
 	const char *state, *error = "";
 	_cleanup_close_ int fd = -1;
 	int percent = 0;
 	bool done;
 
-	name_copy(volume, unit, log);
+	name_job(copy.device, unit, log);
+	/* Another command may have replaced this copy with its own. */
+	(void)snprintf(last_line, sizeof last_line, LAST_LINE, copy.id);
 	state = unit_get_string(unit, UNIT_INTERFACE, "SubState");
 	fd = open(log, O_RDONLY | O_CLOEXEC);
 	if (fd >= 0 && lseek(fd, 1 - LOG_TAIL_SIZE, SEEK_END) < 0)
 		(void)lseek(fd, 0, SEEK_SET);
 	if (fd >= 0)
 		(void)!read(fd, tail, sizeof tail - 1);
-	done = strcmp(state, "exited") == 0 && strstr(tail, "\n" LAST_LINE "\n");
+	done = strcmp(state, "exited") == 0 && strstr(tail, last_line);
 	for (char *rest = tail; (line = strsep(&rest, "\r\n"));)
 		/* NOLINTNEXTLINE(cert-err34-c) */
 		if (sscanf(line, " %*[0-9,.] %d%%", &percent) != 1 && !*error &&
@@ -542,84 +513,193 @@ static void run_last_pass(const char *directory, time_t since)
 		errx(EXIT_FAILURE, "rsync has ended with status %d", status);
 }
 
+/* ---- the storage ---- */
+
+/* Another node may have written to the device, so this also drops its cached blocks. */
+static int check_device_unused(const char *device)
+{
+	_cleanup_close_ int fd = open(device, O_RDONLY | O_EXCL | O_NONBLOCK | O_CLOEXEC);
+
+	return fd < 0 || ioctl(fd, BLKFLSBUF, 0) < 0 ? -errno : 0;
+}
+
+/* An account that can change the top directory could replace the data of every other one. */
+static bool is_controlled_by_root(const char *path)
+{
+	struct stat st;
+
+	return lstat(path, &st) == 0 && S_ISDIR(st.st_mode) &&
+	       place_add_writers(ROOT_ONLY, &st) == ROOT_ONLY;
+}
+
+/* Fails if a disk that the cluster does not manage is in use, except by an earlier copy. */
+static json_t *inspect_storage(const char *device, const char *mount_point)
+{
+	char unit[UNIT_NAME_SIZE], log[PATH_MAX], top[PATH_MAX + 2];
+	struct statvfs fs = {0};
+	bool usable;
+
+	if (*mount_point && !path_is_mount_point(mount_point))
+		return json_pack("{s:b}", "unmounted", true);
+	if (!*mount_point) {
+		int r = check_device_unused(device);
+
+		name_job(device, unit, log);
+		if (r == -EBUSY &&
+		    strcmp(unit_get_string(unit, UNIT_INTERFACE, "SubState"), "running") == 0)
+			return json_pack("{s:b}", "copying", true);
+		if (r < 0)
+			step_fail("cannot use %.200s: %s%s", device, strerror(-r),
+				  r == -EBUSY ? ". Unmount it" : "");
+	}
+	(void)snprintf(top, sizeof top, "%s/.",
+		       *mount_point ? mount_point : application_mount_for_reading(device));
+	usable = is_controlled_by_root(top) && statvfs(top, &fs) == 0;
+	/* The end of the namespace would release the device only later. */
+	if (!*mount_point)
+		(void)umount2(top, 0);
+	return json_pack("{s:b, s:I}", "usable", usable, "free_bytes",
+			 (json_int_t)(fs.f_bavail * fs.f_frsize));
+}
+
+static void mount_storage(const struct copy *copy)
+{
+	bool mounted;
+
+	if (*copy->mount_point)
+		mounted = path_is_mount_point(copy->mount_point) &&
+			  mount(copy->mount_point, STORAGE, NULL, MS_BIND, NULL) == 0;
+	else if (strncmp(copy->device, VOLUME_DEVICES, strlen(VOLUME_DEVICES)) == 0)
+		mounted = mount(copy->device, STORAGE, "ext4", 0, NULL) == 0;
+	else
+		mounted = check_device_unused(copy->device) == 0 &&
+			  run_program((const char *[]){"mount", "--no-mtab", "--read-write",
+						       "--source", copy->device, "--target",
+						       (STORAGE), NULL}) == 0;
+	if (!mounted)
+		errx(EXIT_FAILURE, "cannot mount %s", copy->device);
+	if (!is_controlled_by_root(STORAGE) ||
+	    (mkdir(STORAGE "/" COPIES_DIRECTORY, 0700) < 0 && errno != EEXIST) ||
+	    !is_controlled_by_root(STORAGE "/" COPIES_DIRECTORY))
+		errx(EXIT_FAILURE, "cannot create a directory that only root controls on %s",
+		     copy->device);
+}
+
+static void unmount_storage(const char *device)
+{
+	int top = open(STORAGE, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+	if (top < 0 || syncfs(top) < 0 || close(top) < 0 || umount(STORAGE) < 0)
+		err(EXIT_FAILURE, "cannot write to %s", device);
+}
+
 /* On these mounts the kernel follows no link, whatever the service does during the copy. */
-static void mount_both_sides(const char *directory, const char *device)
+static bool bind_safely(const char *path, const char *view, unsigned long flags)
 {
 	const unsigned long safe = MS_NOSYMFOLLOW | MS_NOSUID | MS_NODEV | MS_NOEXEC;
-	_cleanup_close_ int source = -1;
+
+	return mkdir(view, 0700) == 0 && mount(path, view, NULL, MS_BIND, NULL) == 0 &&
+	       mount(NULL, view, NULL, MS_REMOUNT | MS_BIND | flags | safe, NULL) == 0;
+}
+
+static void copy_directory(const struct copy *copy, int source, const char *partial)
+{
 	char link[32];
 
+	(void)snprintf(link, sizeof link, "/proc/self/fd/%d", source);
+	/* After syncfs(), the next write to a mapped page changes the file's time. */
+	if (syncfs(source) < 0 || !bind_safely(link, SOURCE, MS_RDONLY))
+		err(EXIT_FAILURE, "cannot read %s", copy->directory);
+	if ((!copy->since && mkdir(partial, 0700) < 0) || !bind_safely(partial, TARGET, 0))
+		err(EXIT_FAILURE, "cannot write to %s", copy->device);
+	if (copy->since)
+		run_last_pass(copy->directory, (time_t)copy->since);
+	else
+		run_first_pass();
+	if (umount(TARGET) < 0)
+		err(EXIT_FAILURE, "cannot write to %s", copy->device);
+}
+
+static void delete_tree(const char *path)
+{
+	if (run_program((const char *[]){"rm", "-rf", "--one-file-system", path, NULL}) != 0)
+		errx(EXIT_FAILURE, "cannot delete an earlier copy");
+}
+
+static void run_copy(const struct copy *copy, int source)
+{
+	char name[COPY_NAME_SIZE], partial[PATH_MAX], finished[PATH_MAX];
+
+	if (!migrate_name_copy(copy->directory, name))
+		errx(EXIT_FAILURE, "invalid directory");
+	(void)snprintf(finished, sizeof finished, STORAGE "/" COPIES_DIRECTORY "/%s", name);
+	(void)snprintf(partial, sizeof partial, STORAGE "/" COPIES_DIRECTORY "/%s.partial", name);
+	if (!copy->since)
+		delete_tree(partial);
+	if (copy->replace)
+		delete_tree(finished);
+	if (copy->discard)
+		return;
+	if (access(finished, F_OK) == 0)
+		errx(EXIT_FAILURE,
+		     "%s already has the directory " COPIES_DIRECTORY
+		     "/%s, which may be newer than "
+		     "%s. Rename it if it is obsolete",
+		     copy->device, name, copy->directory);
+	copy_directory(copy, source, partial);
+	if (copy->since && rename(partial, finished) < 0)
+		err(EXIT_FAILURE, "cannot write to %s", copy->device);
+}
+
+int migrate_copy_main(int, char **)
+{
+	json_auto_t *input = json_loads(getenv("COPY") ?: "", 0, NULL);
+	const struct copy copy = read_copy(input);
+	_cleanup_close_ int source = -1;
+
+	if (!input)
+		errx(EXIT_FAILURE, "this command is only for holdfast service add");
+	/* Blocks of 4 KiB suit every disk, and ea_inode allows large extended attributes. */
+	if (copy.format &&
+	    run_program((const char *[]){"mkfs.ext4", "-q", "-F", "-b", "4096", "-m", "0", "-O",
+					 "ea_inode", "-E", "nodiscard", copy.device, NULL}) != 0)
+		errx(EXIT_FAILURE, "cannot create a file system on %s", copy.device);
 	/* A private copy of the cluster's mounts would keep other groups from stopping. */
 	if (unshare(CLONE_NEWNS) < 0 || mount(NULL, "/", NULL, MS_REC | MS_SLAVE, NULL) < 0)
 		err(EXIT_FAILURE, "cannot create a mount namespace");
-	source = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-	(void)snprintf(link, sizeof link, "/proc/self/fd/%d", source);
-	/* After syncfs(), the next write to a mapped page changes the file's time. */
-	if (source < 0 || syncfs(source) < 0 || mount("view", VIEW, "tmpfs", 0, "mode=700") < 0 ||
-	    mkdir(SOURCE, 0700) < 0 || mkdir(TARGET, 0700) < 0 ||
-	    mount(link, SOURCE, NULL, MS_BIND, NULL) < 0 ||
-	    mount(NULL, SOURCE, NULL, MS_REMOUNT | MS_BIND | MS_RDONLY | safe, NULL) < 0)
-		err(EXIT_FAILURE, "cannot read %s", directory);
-	if (mount(device, TARGET, "ext4", safe, NULL) < 0)
-		err(EXIT_FAILURE, "cannot mount %s", device);
-}
-
-int migrate_copy_main(int argc, char **argv)
-{
-	const char *directory = getenv("SOURCE");
-	char device[sizeof VOLUME_DEVICES + NAME_SIZE];
-	_cleanup_close_ int target = -1;
-	uint64_t since;
-
-	if (argc != 3 || !directory || parse_u64(argv[2], 0, INT64_MAX, &since) < 0)
-		errx(EXIT_FAILURE, "this command is only for holdfast service add");
-	(void)snprintf(device, sizeof device, VOLUME_DEVICES "%s", argv[1]);
-	/* Blocks of 4 KiB suit every disk, and ea_inode allows large extended attributes. */
-	if (!since &&
-	    run_program((const char *[]){"mkfs.ext4", "-q", "-F", "-b", "4096", "-m", "0", "-O",
-					 "ea_inode", "-E", "nodiscard", device, NULL}) != 0)
-		errx(EXIT_FAILURE, "cannot create a file system on %s", device);
-	mount_both_sides(directory, device);
-	if (since)
-		run_last_pass(directory, (time_t)since);
-	else
-		run_first_pass();
-	target = open(TARGET, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (target < 0 || syncfs(target) < 0 || close(TAKE_FD(target)) < 0 || umount(TARGET) < 0)
-		err(EXIT_FAILURE, "cannot write to %s", device);
-	return puts("\n" LAST_LINE) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
+	source = open(copy.directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	if (source < 0 && !copy.discard)
+		err(EXIT_FAILURE, "cannot read %s", copy.directory);
+	if (mount("view", VIEW, "tmpfs", 0, "mode=700") < 0 || mkdir(STORAGE, 0700) < 0)
+		err(EXIT_FAILURE, "cannot create a mount namespace");
+	mount_storage(&copy);
+	run_copy(&copy, source);
+	unmount_storage(copy.device);
+	return printf(LAST_LINE, copy.id) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
 json_t *migrate_run_step(const char *unit, const char *step, const json_t *input)
 {
 	const char *directory = field_get_string(input, "directory");
-	const char *volume = field_get_string(input, "volume");
+	const char *device = field_get_string(input, "device");
 
 	if (strcmp(step, "inspect-directory") == 0)
-		return inspect_directory(directory);
-	if (strcmp(step, "inspect-empty-disk") == 0 || strcmp(step, "use-empty-disk") == 0)
-		return use_empty_disk(field_get_string(input, "device"),
-				      *step == 'u' ? field_get_string(input, "volume_group") : "");
-	if (parse_object_name(volume) < 0)
-		return NULL;
-	if (strcmp(step, "set-aside") == 0 ||
-	    (strcmp(step, "end-copy") == 0 && field_get_bool(input, "copied")))
-		record_finished_copy(unit, volume);
-	if (strcmp(step, "undo-copy") == 0)
-		remove_guards(volume);
-	if (strcmp(step, "undo-copy") == 0 || strcmp(step, "end-copy") == 0)
-		return end_copy(volume);
+		return inspect_directory(directory, field_get_bool(input, "format"));
+	if (strcmp(step, "inspect-storage") == 0)
+		return inspect_storage(device, field_get_string(input, "mount_point"));
+	if (strcmp(step, "inspect-empty-disk") == 0)
+		return use_empty_disk(device, "");
+	if (strcmp(step, "use-empty-disk") == 0)
+		return use_empty_disk(device, field_get_string(input, "volume_group"));
+	if (strcmp(step, "begin-copy") == 0)
+		return begin_copy(input);
 	if (strcmp(step, "describe-copy") == 0)
-		return describe_copy(volume);
-	if (strcmp(step, "find-guard") == 0)
-		return find_guard(unit, volume, directory);
+		return describe_copy(input);
+	if (strcmp(step, "end-copy") == 0)
+		return end_copy(device);
 	if (strcmp(step, "set-aside") == 0)
 		return set_original_aside(directory);
-	check_directory(directory);
 	if (strcmp(step, "add-guard") == 0)
-		return add_guard(unit, volume, directory);
-	if (strcmp(step, "begin-copy") != 0)
-		return NULL;
-	record_unfinished_copy(unit, volume);
-	return begin_copy(volume, directory, field_get_int(input, "since"));
+		check_directory(directory);
+	return guard_run_step(unit, step, input);
 }

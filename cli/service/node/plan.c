@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Computes the configuration that `holdfast service add` or `service remove` applies. */
+#include "cli/service/node/migrate.h"
 #include "cli/tool/tools.h"
 #include "include/config.h"
 #include "include/config_mounts.h"
@@ -7,6 +8,7 @@
 #include "include/net.h"
 #include "include/resource_type.h"
 #include "include/status.h"
+#include "lib/config/resource/disk.h"
 #include "lib/util/confwrite.h"
 
 #include <arpa/inet.h>
@@ -19,6 +21,7 @@
 #define FURTHER_SUFFIX "-unit" /* followed by a digit, for each unit but the main one */
 #define ADDRESS_SUFFIX "-ip"
 #define DISK_SUFFIX    "-disk"
+#define BIND_SUFFIX    "-dir" /* followed by a number */
 /* These two follow the name of a volume. */
 #define VOLUME_SUFFIX "-vol"
 #define FS_SUFFIX     "-fs"
@@ -34,6 +37,7 @@
 /* A failover costs a service with data its crash recovery, its caches and its unsynced writes. */
 #define FAILOVER_DELAY_DATA_S 3U
 #define UNITS_MAX	      9
+#define SEPARATOR	      ",\n\t\t" /* between resources */
 
 enum mode { MODE_PLAIN, MODE_ISOLATE, MODE_BEST_EFFORT, MODE_CLONE };
 
@@ -49,6 +53,9 @@ struct service {
 	char name[NAME_SIZE - sizeof UNIT_SUFFIX + 1];
 	/* The floating IP that already has `address`, or NULL. The service joins its group. */
 	const struct resource_config *fip;
+	char disk_name[NAME_SIZE];
+	char default_mount_point[sizeof STORAGE_MOUNT_POINTS + NAME_SIZE];
+	unsigned int last_bind; /* the highest number among the service's bind mounts, or 0 */
 	char errmsg[CONFIG_EDIT_ERRMSG_SIZE];
 };
 
@@ -152,13 +159,71 @@ static const json_t *get_replica(const struct service *s, size_t i)
 		       : NULL;
 }
 
-static void print_replica_dependencies(const struct service *s, unsigned int *n, FILE *out)
+/* Returns the directories to bind, once the file system for them can be configured. */
+static const json_t *get_binds(const struct service *s)
 {
-	for (size_t i = 0; get_replica(s, i); i++)
-		print_list_entry(field_get_string(get_replica(s, i), "volume"), FS_SUFFIX, n, out);
+	if (json_array_size(field_get_array(s->input, "replicas")) && !get_replica(s, 0))
+		return NULL;
+	return field_get_array(s->input, "binds");
 }
 
-static void print_replica(const json_t *replica, FILE *out)
+static const char *name_bind(const struct service *s, size_t number, char ret[static NAME_SIZE])
+{
+	(void)snprintf(ret, NAME_SIZE, "%s" BIND_SUFFIX "%u", s->name, (unsigned int)number % 1000);
+	return ret;
+}
+
+/* Returns the number of a bind mount of the service, or 0 for any other resource. */
+static unsigned int get_bind_number(const struct service *s, const struct resource_config *r)
+{
+	size_t n = strlen(s->name);
+
+	if (r->type != &resource_bind || strncmp(r->name, s->name, n) != 0 ||
+	    strncmp(r->name + n, BIND_SUFFIX, strlen(BIND_SUFFIX)) != 0)
+		return 0;
+	return (unsigned int)strtoul(r->name + n + strlen(BIND_SUFFIX), NULL, 10);
+}
+
+/* Names the new disk and bind mounts. A protected service may have some already. */
+static void name_storage(struct service *s)
+{
+	const struct resource_config *r;
+
+	(void)snprintf(s->disk_name, sizeof s->disk_name, "%s" DISK_SUFFIX, s->name);
+	for (char n = '2';
+	     n <= '9' && config_find_object(s->config, CONFIG_RESOURCE, s->disk_name) >= 0; n++)
+		(void)snprintf(s->disk_name, sizeof s->disk_name, "%s" DISK_SUFFIX "%c", s->name,
+			       n);
+	(void)snprintf(s->default_mount_point, sizeof s->default_mount_point,
+		       STORAGE_MOUNT_POINTS "/%s", s->disk_name);
+	if (!*s->mount_point)
+		s->mount_point = s->default_mount_point;
+	for (size_t i = 0; (r = config_get_object(s->config, CONFIG_RESOURCE, i)); i++)
+		s->last_bind = MAX(s->last_bind, get_bind_number(s, r));
+}
+
+/* Each bind mount depends on the one before it, so a unit needs only the last. */
+static void print_storage_dependencies(const struct service *s, unsigned int *n, FILE *out)
+{
+	size_t n_binds = json_array_size(get_binds(s));
+	char name[NAME_SIZE];
+
+	if (*s->disk)
+		print_list_entry(s->disk_name, "", n, out);
+	for (size_t i = 0; get_replica(s, i); i++)
+		print_list_entry(field_get_string(get_replica(s, i), "volume"), FS_SUFFIX, n, out);
+	if (n_binds)
+		print_list_entry(name_bind(s, s->last_bind + n_binds, name), "", n, out);
+}
+
+static void print_mount_options(const struct service *s, FILE *out)
+{
+	if (*field_get_string(s->input, "mount_options"))
+		confwrite_print(out, " options = \"%s\";",
+				field_get_string(s->input, "mount_options"));
+}
+
+static void print_replica(const struct service *s, const json_t *replica, FILE *out)
 {
 	const char *name = field_get_string(replica, "volume");
 
@@ -167,8 +232,45 @@ static void print_replica(const json_t *replica, FILE *out)
 			"\"; volume = \"%s\"; },\n\t\t"
 			"{ type = \"disk\"; name = \"%s" FS_SUFFIX "\"; device = \"" VOLUME_DEVICES
 			"%s\";\n\t\t  "
-			"mount_point = \"%s\"; depends = \"%s" VOLUME_SUFFIX "\"; }",
+			"mount_point = \"%s\"; depends = \"%s" VOLUME_SUFFIX "\";",
 			name, name, name, name, field_get_string(replica, "directory"), name);
+	print_mount_options(s, out);
+	confwrite_print(out, " }" SEPARATOR);
+}
+
+static void print_bind(const struct service *s, size_t i, FILE *out)
+{
+	const char *directory = json_string_value(json_array_get(get_binds(s), i)) ?: "";
+	char name[NAME_SIZE], copy[COPY_NAME_SIZE] = "";
+
+	(void)migrate_name_copy(directory, copy);
+	confwrite_print(out,
+			"{ type = \"bind\"; name = \"%s\"; mount_point = \"%s\";\n\t\t  "
+			"source = \"%s/" COPIES_DIRECTORY "/%s\";",
+			name_bind(s, s->last_bind + i + 1, name), directory,
+			*s->disk ? s->mount_point : field_get_string(s->input, "storage"), copy);
+	if (s->last_bind + i)
+		confwrite_print(out, " depends = \"%s\";", name_bind(s, s->last_bind + i, name));
+	confwrite_print(out, " }" SEPARATOR);
+}
+
+/* Ends each resource with SEPARATOR. */
+static void print_storage(const struct service *s, bool reserved, FILE *out)
+{
+	if (*s->disk) {
+		confwrite_print(out,
+				"{ type = \"disk\"; name = \"%s\"; device = \"%s\"; "
+				"mount_point = \"%s\";",
+				s->disk_name, s->disk, s->mount_point);
+		print_mount_options(s, out);
+		/* The lease filter does not stop the kernel's writes to the disk (E5). */
+		confwrite_print(out,
+				reserved ? " reservation = true; }" SEPARATOR : " }" SEPARATOR);
+	}
+	for (size_t i = 0; get_replica(s, i); i++)
+		print_replica(s, get_replica(s, i), out);
+	for (size_t i = 0; i < json_array_size(get_binds(s)); i++)
+		print_bind(s, i, out);
 }
 
 /*
@@ -188,9 +290,7 @@ static void print_dependencies(const struct service *s, const json_t *unit, FILE
 		if (*s->address)
 			print_list_entry(s->fip ? s->fip->name : s->name,
 					 s->fip ? "" : ADDRESS_SUFFIX, &n, out);
-		if (*s->disk)
-			print_list_entry(s->name, DISK_SUFFIX, &n, out);
-		print_replica_dependencies(s, &n, out);
+		print_storage_dependencies(s, &n, out);
 		for (size_t i = 0; s->fip && (r = config_get_object(s->config, CONFIG_RESOURCE, i));
 		     i++)
 			if (r != s->fip && r->group == s->fip->group && n < DEPS_MAX &&
@@ -262,19 +362,7 @@ static void print_resources(const struct service *s, enum mode mode, FILE *out)
 			confwrite_print(out, " depends = \"%s" UNIT_SUFFIX "\";", s->name);
 		confwrite_print(out, " },\n\t\t");
 	}
-	if (*s->disk) {
-		confwrite_print(out,
-				"{ type = \"disk\"; name = \"%s" DISK_SUFFIX "\"; device = \"%s\"; "
-				"mount_point = \"%s\";",
-				s->name, s->disk, s->mount_point);
-		/* The lease filter does not stop the kernel's writes to the disk (E5). */
-		confwrite_print(out, mode == MODE_ISOLATE ? " reservation = true; },\n\t\t"
-							  : " },\n\t\t");
-	}
-	for (size_t i = 0; get_replica(s, i); i++) {
-		print_replica(get_replica(s, i), out);
-		confwrite_print(out, ",\n\t\t");
-	}
+	print_storage(s, mode == MODE_ISOLATE, out);
 	field_each (unit, s->input, "units") {
 		if (unit_i)
 			confwrite_print(out, ",\n\t\t");
@@ -405,6 +493,34 @@ static json_t *describe_plan(const struct config *config, const char *unit, cons
 		(json_int_t)pause_us);
 }
 
+static json_t *describe_disk(const struct resource_config *r)
+{
+	const struct disk_priv *priv = r->priv;
+	struct shared_disk disk;
+
+	(void)r->type->shared_disk(r, &disk);
+	return json_pack("{s:s, s:s, s:s, s:s?}", "resource", r->name, "device", disk.device,
+			 "mount_point", priv->mount_point, "options", priv->options);
+}
+
+/* Lists the "disks" that the group has already, and the "new_disk" of --disk. */
+static void describe_storage(const struct service *s, const struct config *config, uint16_t group,
+			     json_t *plan)
+{
+	json_t *disks = json_array();
+	const struct resource_config *r;
+
+	for (size_t i = 0; (r = config_get_object(config, CONFIG_RESOURCE, i)); i++) {
+		if (r->group != group || r->type != &resource_disk)
+			continue;
+		if (config_find_object(s->config, CONFIG_RESOURCE, r->name) >= 0)
+			(void)json_array_append_new(disks, describe_disk(r));
+		else if (!disk_is_on_volume(r->priv))
+			(void)json_object_set_new(plan, "new_disk", describe_disk(r));
+	}
+	(void)json_object_set_new(plan, "disks", disks);
+}
+
 /* Adds what only the command itself needs to a plan. */
 static void describe_group(const struct service *s, const struct config *config, json_t *plan)
 {
@@ -426,6 +542,10 @@ static void describe_group(const struct service *s, const struct config *config,
 	field_each (unit, s->input, "replicas")
 		if (!string_array_contains(points, field_get_string(unit, "directory")))
 			(void)json_array_append(points, json_object_get(unit, "directory"));
+	field_each (unit, s->input, "binds")
+		if (!string_array_contains(points, json_string_value(unit)))
+			(void)json_array_append_new(points, json_deep_copy(unit));
+	describe_storage(s, config, group, plan);
 	(void)json_object_update_new(plan,
 				     json_pack("{s:o, s:o, s:s, s:s*, s:b}", "mount_points", points,
 					       "resources", resources, "stem", s->name,
@@ -482,6 +602,11 @@ static void set_waiting_keys(struct service *s, char **text, bool has_data, unsi
 	(void)config_free(config);
 }
 
+static bool moves_data(const struct service *s)
+{
+	return json_object_get(s->input, "replicas") || json_object_get(s->input, "binds");
+}
+
 /* Returns the plan, or NULL with the reason in s->errmsg. */
 static json_t *try_mode(struct service *s, enum mode mode)
 {
@@ -490,7 +615,7 @@ static json_t *try_mode(struct service *s, enum mode mode)
 	json_t *plan;
 
 	/* The first start copies or recovers data, and that load may cost the node a lease. */
-	if (*s->disk || json_object_get(s->input, "replicas"))
+	if (*s->disk || moves_data(s))
 		set_waiting_keys(s, &text, true, 0);
 	(void)snprintf(s->errmsg, sizeof s->errmsg,
 		       "cannot find group %s in the configuration file", get_group_name(s));
@@ -506,7 +631,7 @@ static json_t *try_mode(struct service *s, enum mode mode)
 }
 
 /* Makes a configured unit depend on the new file systems too. */
-static void add_replica_dependencies(const struct service *s, const struct resource_config *unit,
+static void add_storage_dependencies(const struct service *s, const struct resource_config *unit,
 				     char **text)
 {
 	const char *group = s->config->groups[unit->group].name;
@@ -515,9 +640,14 @@ static void add_replica_dependencies(const struct service *s, const struct resou
 	size_t size;
 	FILE *out = check_alloc(open_memstream(&setting, &size));
 
-	for (uint8_t i = 0; i < unit->n_deps; i++)
-		print_list_entry(s->config->resources[unit->deps[i]].name, "", &n, out);
-	print_replica_dependencies(s, &n, out);
+	for (uint8_t i = 0; i < unit->n_deps; i++) {
+		const struct resource_config *r = &s->config->resources[unit->deps[i]];
+
+		if (!s->last_bind || get_bind_number(s, r) != s->last_bind ||
+		    !json_array_size(get_binds(s)))
+			print_list_entry(r->name, "", &n, out);
+	}
+	print_storage_dependencies(s, &n, out);
 	confwrite_print(out, " ]; ");
 	(void)check_alloc(fclose(out) == 0 ? setting : NULL);
 	next = old ? config_text_replace_key(old, group, unit->name, "depends",
@@ -544,46 +674,87 @@ static bool is_unit_of_service(const struct service *s, const struct resource_co
 			     is_numbered(s, r->name, FURTHER_SUFFIX));
 }
 
-/* Returns a unit that was added together with `main_unit`, but is missing from the input. */
-static const char *find_omitted_unit(const struct service *s,
+/* Returns the main unit of the service that has `unit`, and sets s->name after it. */
+static const struct resource_config *find_main_unit(struct service *s,
+						    const struct resource_config *unit)
+{
+	const struct resource_config *r;
+	char given[sizeof s->name];
+
+	memcpy(given, s->name, sizeof given);
+	for (size_t i = 0; (r = config_get_object(s->config, CONFIG_RESOURCE, i)); i++) {
+		const char *suffix = strrchr(r->name, '-');
+
+		if (!r->type->get_unit || !suffix || strcmp(suffix, UNIT_SUFFIX) != 0)
+			continue;
+		(void)snprintf(s->name, sizeof s->name, "%.*s", (int)(suffix - r->name), r->name);
+		if (is_unit_of_service(s, unit, r))
+			return r;
+	}
+	memcpy(s->name, given, sizeof given);
+	return unit;
+}
+
+/* Any unit of a service may use its data, so one name stands for all. The main unit comes first. */
+static json_t *list_units_of_service(const struct service *s,
 				     const struct resource_config *main_unit)
 {
+	json_t *units = json_pack("[s]", main_unit->type->get_unit(main_unit));
 	const struct resource_config *r;
 	const json_t *entry;
 
 	for (size_t i = 0; (r = config_get_object(s->config, CONFIG_RESOURCE, i)); i++) {
-		bool omitted = is_unit_of_service(s, r, main_unit);
+		bool wanted = is_unit_of_service(s, r, main_unit);
 
 		field_each (entry, s->input, "units")
-			omitted &= find_unit(s->config, field_get_string(entry, "unit")) != r;
-		if (omitted)
-			return r->type->get_unit(r);
+			wanted |= find_unit(s->config, field_get_string(entry, "unit")) == r;
+		if (wanted && r != main_unit)
+			(void)json_array_append_new(units, json_string(r->type->get_unit(r)));
 	}
-	return NULL;
+	return units;
 }
 
-/* Plans --replicate for a service that the cluster already runs. */
-static json_t *plan_replication(struct service *s, const struct resource_config *main_unit)
+static bool group_has_device(const struct config *config, uint16_t group, const char *device)
 {
+	const struct resource_config *r;
+
+	for (size_t i = 0; (r = config_get_object(config, CONFIG_RESOURCE, i)); i++)
+		if (r->group == group && r->type == &resource_disk &&
+		    strcmp(((const struct disk_priv *)r->priv)->device, device) == 0)
+			return true;
+	return false;
+}
+
+/* Returns the new text, or NULL if the entry of the group was not found. */
+static char *add_storage_to_text(const struct service *s, const struct resource_config *unit)
+{
+	_cleanup_free_ char *resources = NULL;
+	size_t size;
+	FILE *out = check_alloc(open_memstream(&resources, &size));
+
+	print_storage(s, unit->isolated && !unit->best_effort_isolation, out);
+	(void)check_alloc(fclose(out) == 0 ? resources : NULL);
+	resources[size - strlen(SEPARATOR)] = '\0';
+	return config_text_add_entry(s->text, s->config->groups[unit->group].name, "resources",
+				     resources);
+}
+
+/* Plans the move of data for a service that the cluster already runs. */
+static json_t *plan_move(struct service *s, const struct resource_config *named)
+{
+	const struct resource_config *main_unit = find_main_unit(s, named);
 	const char *group = s->config->groups[main_unit->group].name;
-	_cleanup_free_ char *text = check_alloc(strdup(s->text));
+	_cleanup_free_ char *text = NULL;
 	struct config *next = NULL;
 	const json_t *entry;
+	bool adds_storage;
 	json_t *plan;
 
-	if (find_omitted_unit(s, main_unit))
-		return make_error("NotChanged",
-				  json_sprintf("%s belongs to this service. Name that unit too",
-					       find_omitted_unit(s, main_unit)));
-	for (size_t i = 0; text && get_replica(s, i); i++) {
-		_cleanup_free_ char *old = text, *resources = NULL;
-		size_t size;
-		FILE *out = check_alloc(open_memstream(&resources, &size));
-
-		print_replica(get_replica(s, i), out);
-		(void)check_alloc(fclose(out) == 0 ? resources : NULL);
-		text = config_text_add_entry(old, group, "resources", resources);
-	}
+	if (group_has_device(s->config, main_unit->group, s->disk))
+		s->disk = "";
+	name_storage(s);
+	adds_storage = *s->disk || get_replica(s, 0) || json_array_size(get_binds(s));
+	text = adds_storage ? add_storage_to_text(s, main_unit) : check_alloc(strdup(s->text));
 	field_each (entry, s->input, "units") {
 		const struct resource_config *unit =
 			find_unit(s->config, field_get_string(entry, "unit"));
@@ -592,8 +763,8 @@ static json_t *plan_replication(struct service *s, const struct resource_config 
 			return make_error("NotChanged",
 					  json_sprintf("%s is a clone, or is not in group %s",
 						       field_get_string(entry, "unit"), group));
-		if (get_replica(s, 0))
-			add_replica_dependencies(s, unit, &text);
+		if (adds_storage)
+			add_storage_dependencies(s, unit, &text);
 	}
 	set_waiting_keys(s, &text, true, 0);
 	(void)snprintf(s->errmsg, sizeof s->errmsg, "its entries were not found in the file");
@@ -603,6 +774,7 @@ static json_t *plan_replication(struct service *s, const struct resource_config 
 	describe_group(s, next, plan);
 	(void)config_free(next);
 	(void)json_object_set_new(plan, "protected", json_true());
+	(void)json_object_set_new(plan, "service_units", list_units_of_service(s, main_unit));
 	return plan;
 }
 
@@ -655,10 +827,11 @@ static json_t *plan_addition(struct service *s, const char *wanted)
 	const json_t *unit;
 	json_t *plan;
 
-	if (json_object_get(s->input, "replicas") && find_unit(s->config, s->unit))
-		return plan_replication(s, find_unit(s->config, s->unit));
+	if (moves_data(s) && find_unit(s->config, s->unit))
+		return plan_move(s, find_unit(s->config, s->unit));
 	if (json_object_get(s->input, "local_directories") && find_unit(s->config, s->unit))
 		return plan_acceptance(s, find_unit(s->config, s->unit));
+	name_storage(s);
 	field_each (unit, s->input, "units") {
 		const char *id = field_get_string(unit, "unit");
 		const struct resource_config *existing = find_unit(s->config, id);
@@ -674,8 +847,7 @@ static json_t *plan_addition(struct service *s, const char *wanted)
 						       "holdfast config edit",
 						       UNITS_MAX));
 	}
-	if (arbiter && (mode == MODE_ISOLATE || *s->disk || json_object_get(s->input, "replicas") ||
-			!*s->address))
+	if (arbiter && (mode == MODE_ISOLATE || *s->disk || moves_data(s) || !*s->address))
 		return make_error("NeedsWitness",
 				  json_sprintf("with only an arbiter, both nodes could run %s at "
 					       "once. Add a witness first: "
@@ -782,6 +954,12 @@ static bool is_replica_of_service(const struct service *s, const struct resource
 	return false;
 }
 
+static bool is_storage_of_service(const struct service *s, const struct resource_config *r)
+{
+	return has_suffix(r, s->name, DISK_SUFFIX) || is_numbered(s, r->name, DISK_SUFFIX) ||
+	       get_bind_number(s, r);
+}
+
 /* Returns whether the group has only the resources that `service add` creates for `unit`. */
 static bool is_group_of_service(const struct service *s, const struct resource_config *unit)
 {
@@ -790,7 +968,7 @@ static bool is_group_of_service(const struct service *s, const struct resource_c
 	for (size_t i = 0; (r = config_get_object(s->config, CONFIG_RESOURCE, i)); i++)
 		if (r->group == unit->group && !is_unit_of_service(s, r, unit) &&
 		    !is_replica_of_service(s, r) && !has_suffix(r, s->name, ADDRESS_SUFFIX) &&
-		    !has_suffix(r, s->name, DISK_SUFFIX))
+		    !is_storage_of_service(s, r))
 			return false;
 	return true;
 }
@@ -813,7 +991,7 @@ static bool is_resource_of_service(const struct service *s, const struct resourc
 				   const struct resource_config *unit)
 {
 	return is_unit_of_service(s, r, unit) || is_replica_of_service(s, r) ||
-	       (r->group == unit->group && has_suffix(r, s->name, DISK_SUFFIX));
+	       (r->group == unit->group && is_storage_of_service(s, r));
 }
 
 /* Whether only addresses remain in the group when the service is removed. */

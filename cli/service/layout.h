@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_CLI_SERVICE_LAYOUT_H
+#define HF_CLI_SERVICE_LAYOUT_H
+
+/* Where `holdfast service add` puts the data of a service (docs/design/applications.md). */
+
+/* New disks and volumes are mounted below this directory. */
+#define STORAGE_MOUNT_POINTS "/var/lib/holdfast-data"
+/* At the top of a file system, this directory has a subdirectory for each bind mount. */
+#define COPIES_DIRECTORY ".holdfast"
+
+#endif

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_CLI_SERVICE_MIGRATION_H
+#define HF_CLI_SERVICE_MIGRATION_H
+
+/*
+ * The move of a service's directories to a disk or volume (docs/design/applications.md). The
+ * strings and JSON values live until the command ends.
+ */
+
+#include "cli/cli.h"
+#include "cli/service/layout.h"
+#include "include/cluster.h"
+#include "include/ipc/volume.h"
+
+#include <string.h>
+
+#define DIRECTORIES_MAX 16
+
+struct service;
+
+#define service_refuse(s, ...) cli_fail_exit((s)->cli, CLI_FAILED, "CheckFailed", __VA_ARGS__)
+
+/* What one node has in a directory. */
+struct contents {
+	json_int_t bytes;      /* that a new volume needs, with its inodes; 0: no such directory */
+	json_int_t used_bytes; /* now */
+	json_int_t files, changed_wall_us;
+	bool was_moved; /* An original was set aside earlier. */
+};
+
+struct data_directory {
+	const char *path;
+	struct contents contents[NODES_MAX]; /* by the index in migration.nodes */
+	bool attempted;			     /* The storage may have a part of it. */
+	bool guarded;	  /* A guard exists, so a finished copy on the storage is from this move. */
+	bool complete;	  /* Only the copy counts. */
+	json_int_t since; /* when the first pass began, in seconds by the clock of the source */
+};
+
+enum storage_kind {
+	STORAGE_OF_GROUP,   /* a file system that the group already mounts */
+	STORAGE_NEW_DISK,   /* --disk */
+	STORAGE_NEW_VOLUME, /* --replicate */
+};
+
+struct migration {
+	enum storage_kind kind;
+	const char *device;
+	const char *mount_point; /* with STORAGE_OF_GROUP; otherwise NULL */
+
+	/* All nodes of the group, or the two with a replica of a new volume. */
+	const char *nodes[NODES_MAX];
+	size_t n_nodes;
+	size_t source; /* the index of the node whose data count */
+
+	struct data_directory directories[DIRECTORIES_MAX];
+	size_t n_directories;
+	bool only_named; /* The other data of a protected service stay where they are. */
+	bool abandoned;	 /* All nodes have removed their guards. */
+
+	/* With STORAGE_NEW_VOLUME. `volume` is "" if no directory needs one. */
+	char volume[NAME_SIZE], volume_device[sizeof VOLUME_DEVICES + NAME_SIZE];
+	json_int_t volume_bytes;
+	bool volume_exists, volume_complete;
+	const char *volume_group, *empty_disk;
+	bool lacks_group[2]; /* The volume group must be created on `empty_disk`. */
+	/* The unused, complete volumes of one directory each, as service_list_volumes() has them. */
+	json_t *direct_volumes;
+};
+
+static inline bool service_is_volume(const char *device)
+{
+	return strncmp(device, VOLUME_DEVICES, strlen(VOLUME_DEVICES)) == 0;
+}
+
+/* ---- directories.c: these exit if they refuse ---- */
+
+/* Sets s->migration if the options ask for a move. Needs s->options. */
+void service_read_storage_options(struct service *s, const struct cli_args *args);
+/* Fills in s->migration and the input of the plan, or clears it if there is nothing to move. */
+void service_plan_migration(struct service *s, const struct cli_args *args);
+/* Adds up the directories that still need a copy. */
+struct contents service_sum_contents(const struct migration *m, size_t node);
+void service_print_migration(const struct service *s, FILE *out);
+/* Adds "volumes" and "moved_data" to the result of --json. */
+void service_describe_migration(const struct service *s, json_t *result);
+/* Prints the options that would move s->data. */
+void service_print_storage_advice(const struct service *s);
+
+/* ---- earlier.c: what earlier commands have left ---- */
+
+/* What the guards of one directory say. */
+struct guard {
+	const char *directory, *device, *source;
+	const char *mount_point; /* of the device, or "" if the cluster did not manage it yet */
+	const char *path;	 /* of one of the files */
+	bool complete;		 /* on any node */
+};
+
+struct guards {
+	struct guard entries[4 * DIRECTORIES_MAX];
+	size_t n;
+	const char *silent_node; /* one that has not answered, or NULL */
+};
+
+/* Adds the guards of a unit on the `nodes`, which is an array of names. */
+void service_read_guards(const struct service *s, const char *unit, const json_t *nodes,
+			 struct guards *guards);
+/* Exits with the options that continue the move of this directory. */
+_Noreturn void service_refuse_guard(const struct service *s, const struct guard *guard);
+/* For a command without --replicate: exits if the unit's data were copied to a volume. */
+void service_refuse_unused_volumes(const struct service *s);
+/* For a command that moves nothing: likewise for any storage. */
+void service_refuse_unused_copies(const struct service *s);
+/* For `service remove`: returns whether there is a move to undo, and then sets s->migration. */
+bool service_find_unfinished_copy(struct service *s);
+/* For `service remove`: says where the data of the removed service are. */
+void service_print_kept_data(const struct service *s, const char *unit);
+
+/* ---- replicas.c: these exit if they refuse ---- */
+
+/*
+ * Returns the volumes that were created for s->unit, as {"volume", "complete", "in_use", "bytes",
+ * "replicas"}. One that is mounted directly on a directory also has that "directory".
+ */
+json_t *service_list_volumes(const struct service *s);
+void service_use_volume(struct migration *m, const char *name);
+/* Takes over the volumes that an earlier run has left. */
+void service_adopt_volumes(struct service *s);
+void service_name_volume(struct service *s);
+void service_size_volume(struct service *s);
+
+/* ---- migrate.c: a bool result is false with s->failure ---- */
+
+/* Creates a new volume, and runs the first pass of the copy. */
+bool service_copy_while_running(struct service *s);
+/* Stops the units of a protected service, and leaves the rest of its group running. */
+bool service_stop_units(struct service *s);
+/* Guards the stopped units, copies the rest, and plans again. */
+bool service_switch_to_storage(struct service *s);
+/* Returns whether a copy may have newer data than its original. s->migration may be NULL. */
+bool service_has_moved_data(const struct service *s);
+/* Ends the incomplete copies and removes their guards, so that the service can start again. */
+void service_abandon_copies(struct service *s);
+/* Deletes those copies, or their new volume. Counts in s->problems what is left. */
+void service_delete_copies(struct service *s);
+
+#endif

@@ -1,0 +1,135 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests that `holdfast service add` moves several directories to one shared disk, also later
+(docs/design/applications.md). test_service_replicate.c tests the copy itself.
+"""
+import pytest
+
+from test_service import ADD, CLUSTER, CONFIG, SERVER
+from test_service_add import ADDRESS, DISK, HOSTS, Hosts
+
+pytestmark = [pytest.mark.root, pytest.mark.netns, pytest.mark.slow]
+
+TOP = '/var/lib/holdfast-data/app-disk'
+# The last write of the unit comes with its stop.
+WRITER = """ExecStart=sh -c "while :; do sleep 0.2; done"
+ExecStopPost=sh -c "echo stop >>/var/late/deep/stops"
+"""
+
+
+@pytest.fixture
+def c(use_cluster):
+    c = use_cluster(Hosts(3))
+    c.add_disk(DISK)
+    c.up().create_cluster(CLUSTER).emulate_reservations()
+    c.run('n1', f'mkfs.ext4 -q {DISK}')
+    c.on_hosts('useradd --uid 801 shop; install -d -o shop /srv/app; hostname >/srv/app/hostname')
+    c.install_unit(f'ExecStart={SERVER} 8080 --directory /srv/app\nUser=shop')
+    return c
+
+
+def move(c, node):
+    c.run('n3', f'holdfast group move app {node} --wait')
+    c.run(HOSTS[node == 'n1'], '! grep /dev/loop /proc/self/mountinfo')
+
+
+def kill_when(c, command, condition):
+    c.run('n1', f'{command} >/tmp/output 2>&1 & until {condition}; do kill -0 $!; done; kill -9 $!')
+
+
+def test_directories_share_a_disk(c):
+    c.run('n1', 'mkdir -p /var/db/rows; echo 1 >/var/db/rows/a; systemctl start app')
+    add = f'{ADD} --isolate --yes --data /var/db/rows'
+    c.refuses(add + ' --from n1', 'has no storage yet. Add --disk DEVICE .* or --replicate')
+    add += f' --disk {DISK}'
+    c.refuses(add, '--from NODE', status=64)
+    add += ' --from n1'
+    c.run('n2', f'mkdir /mnt; mount -o ro {DISK} /mnt')
+    c.refuses(add, 'n2: cannot use .* busy')
+    c.run('n2', 'umount /mnt')
+    c.refuses(f'{add} --dry-run', '/srv/app will be copied from n1', status=0)
+    c.run('n1', add)
+    move(c, 'n2')
+    c.expect_answer(ADDRESS, 'n1')
+    assert c.run('n2', 'cat /var/db/rows/a; echo 2 >/var/db/rows/a') == '1\n'
+    c.run('n1', 'systemctl start app; ! systemctl is-active app; grep n1 /srv/app/hostname')
+
+    # A restart of the daemon finds the mounts, and a lost one is noticed.
+    pid = c.main_pid('n2')
+    c.run('n2', 'systemctl kill --kill-whom=main -s KILL holdfast')
+    c.wait_for('n2', 'holdfast status')
+    owner = c.wait_group('n3', 'app')['current']
+    assert owner != 'n2' or c.main_pid('n2') == pid
+    c.run(owner, 'umount /var/db/rows')
+    c.wait_for(owner, 'grep 2 /var/db/rows/a')
+    c.wait_for(owner, 'systemctl is-active app')
+
+    # A process that keeps a bind mount busy must not keep the disk.
+    c.run(owner, 'systemd-run --unit=user --working-directory=/var/db/rows sleep 999')
+    other = HOSTS[owner == 'n1']
+    move(c, other)
+    c.run(owner, '! systemctl is-active user')
+
+    # The originals are outdated, so a removal must not return to them.
+    assert f'stay on {DISK}' in c.run('n1', 'holdfast service remove app --yes')
+    c.refuses(f'{ADD} --isolate --yes --local-data', f'Add --disk {DISK} to use them')
+    c.refuses(f'{ADD} --isolate --yes --disk {DISK}', 'already has the data of', status=0)
+    c.run(c.group('n3', 'app')['current'], 'grep 2 /var/db/rows/a')
+
+
+def test_directory_is_added_later(c):
+    c.on_hosts('mkdir -p /var/late/deep; chown shop /var/late')
+    c.install_unit(WRITER, 'writer')
+    both = ADD.replace('app', 'app writer')
+    c.run('n1', f'{both} --isolate --yes --local-data')
+    move(c, 'n1')
+    late = 'holdfast service add writer --yes --data /var/late/deep'
+    c.refuses(late, 'has no storage yet')
+    c.run('n3', f'holdfast service add app --yes --data /srv/app --disk {DISK}')
+    move(c, 'n1')
+
+    def count_stops(node):
+        return int(c.run(node, 'cat /var/late/deep/stops | wc -l'))
+
+    # A failure restarts the service on the original, and leaves nothing behind.
+    c.run('n1', 'systemd-run --unit=other -p StandardOutput=append:/var/late/open sleep 999')
+    c.refuses(late, 'another program still writes to /var/late/open')
+    c.run('n1', 'systemctl stop other; systemctl is-active app writer')
+    assert c.run('n1', f'ls {TOP}/.holdfast') == 'srv-app\n'
+
+    guards = '/etc/systemd/system/writer.service.d/*.conf'
+    kill_when(c, late, 'grep -q "^Copying the last" /tmp/output')
+    assert 'unfinished copy' in c.run('n1', 'holdfast service remove app --yes')
+    c.run('n1', f'! grep /var/late {guards}; holdfast group start app --wait')
+    assert c.run('n1', f'ls {TOP}/.holdfast') == 'srv-app\n'
+
+    stops = count_stops('n1')
+    kill_when(c, late, 'grep -q "^Copying the last" /tmp/output')
+    kill_when(c, late, f'test $(cat {guards} | grep -c complete=yes) = 2')
+    # The account controls the parent, so that one moves.
+    assert 'already has the data of /var/late,' in c.run('n2', late)
+    owner = c.group('n3', 'app')['current']
+    assert count_stops(owner) == stops + 1
+    move(c, HOSTS[owner == 'n1'])
+    assert count_stops(HOSTS[owner == 'n1']) == stops + 2
+    c.expect_answer(ADDRESS, 'n1')
+    c.refuses(late, 'already on the storage')
+    c.run('n1', 'holdfast status')
+
+
+def test_disk_of_an_account_takes_no_further_directory(c):
+    c.run('n1', f'mkdir /mnt; mount {DISK} /mnt; cp -a /srv/app/. /mnt; umount /mnt')
+    c.on_hosts('mkdir /var/db')
+    add = f'{ADD} --isolate --yes --disk {DISK} --mount-point /srv/app'
+    c.refuses(f'{add} --data /var/db', 'must belong to root')
+    c.run('n1', add)
+    c.refuses('holdfast service add app --yes --data /var/db', 'an account other than root')
+
+    # A bind mount that is configured by hand refuses such a source too.
+    owner = c.group('n3', 'app')['current']
+    c.run(owner, f'! grep bind {CONFIG}; mkdir /srv/app/sub; ln -s /var/db /var/link')
+    bind = '/usr/libexec/holdfast/holdfast-disk bind start disk=/srv/app'
+    assert 'only root' in c.run(owner, f'{bind} source=/sub mount_point=/var/db', status=1)
+    c.run(owner, 'chown root /srv/app; ln -s /etc /srv/app/link')
+    for paths in '/link /var/db', '/missing /var/db', '/sub /var/link':
+        c.run(owner, f'{bind} source={paths.replace(" ", " mount_point=")}', status=1)
+    c.run(owner, f'{bind} source=/sub mount_point=/var/db')
