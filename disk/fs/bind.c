@@ -151,7 +151,7 @@ enum mount_result bind_start(const struct bind_spec *spec, char errmsg[static MO
 /*
  * The users of one bind mount cannot be told from those of the disk's other directories, whose
  * services may still run. The stop of the disk ends them all, and succeeds only when the kernel has
- * released the device (E13).
+ * released the device (E13). A lazy unmount would hide some of those users from it.
  */
 enum mount_result bind_stop(const struct bind_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE])
 {
@@ -165,9 +165,11 @@ enum mount_result bind_stop(const struct bind_spec *spec, char errmsg[static MOU
 	while (read_mounts(spec, &mounts) == 0) {
 		if (mounts.on_mount_point != OUR_SOURCE)
 			return MOUNT_DONE;
-		/* A mount that its path no longer reaches is left to the stop of the disk. */
-		if (umount2(path, UMOUNT_NOFOLLOW | MNT_DETACH) < 0)
-			return MOUNT_DONE;
+		if (umount2(path, UMOUNT_NOFOLLOW) == 0)
+			continue;
+		(void)snprintf(errmsg, MOUNT_ERRMSG_SIZE,
+			       "it stays mounted until its disk stops: %.40s", strerror(errno));
+		return MOUNT_DONE;
 	}
 	return fail("cannot read the list of mounts");
 }

@@ -17,7 +17,7 @@ struct bind_spec {
 
 /* Never creates the source, because a service would then start without its data. */
 enum mount_result bind_start(const struct bind_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE]);
-/* Detaches the mount even if it is busy. Its users end with the stop of the disk. */
+/* Succeeds even if the mount is busy, and then leaves it to the stop of the disk. */
 enum mount_result bind_stop(const struct bind_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE]);
 /* Returns MOUNT_DONE if the mount point shows the source, and MOUNT_GONE if it does not. */
 enum mount_result bind_probe(const struct bind_spec *spec, char errmsg[static MOUNT_ERRMSG_SIZE]);
