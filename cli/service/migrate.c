@@ -219,9 +219,18 @@ static bool end_earlier_copies(struct service *s)
 {
 	const struct migration *m = s->migration;
 
-	for (size_t i = 0; m->n_directories && i < m->n_nodes; i++)
+	for (size_t i = 0; m->n_directories && i < m->n_nodes; i++) {
+		const json_t *disk;
+
 		if (!end_copy(s, m->nodes[i]))
 			return fail(s, "%s has not answered", m->nodes[i]);
+		if (m->kind != STORAGE_NEW_DISK)
+			continue;
+		disk = service_run_step(s, m->nodes[i], s->unit, "inspect-storage",
+					json_pack("{s:s}", "device", m->device));
+		if (!field_get_bool(disk, "usable"))
+			return fail(s, "%s may be in use on %s", m->device, m->nodes[i]);
+	}
 	return true;
 }
 

@@ -311,6 +311,9 @@ static bool keeps_no_unaccepted_data(struct service *s)
 	if (s->local_data || !json_array_size(s->data))
 		return true;
 	service_print_data_advice(s);
+	/* The addition cannot be undone any more, and --data still works afterwards. */
+	if (service_has_moved_data(s))
+		return true;
 	s->advice = NULL;
 	return fail(s, "its data would stay behind");
 }
