@@ -211,6 +211,7 @@ static void print_plan(const struct service *s, FILE *out)
 	service_print_data(s, out);
 	if (s->migration)
 		service_print_migration(s, out);
+	service_print_limits(s, out);
 	if (s->joins_group && !field_get_bool(s->plan, "protected"))
 		text_printf(
 			out,
@@ -300,6 +301,7 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 		service_refuse_unused_copies(&s);
 	}
 	service_check_nodes(&s);
+	service_choose_mount_options(&s);
 	service_make_plan(&s, "add-service"); /* now with the units' timeouts */
 	if (!cli_has_option(args, "timeout"))
 		s.timeout_us += 2 * (uint64_t)field_get_int(s.options, "start_limit_us");

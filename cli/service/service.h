@@ -138,6 +138,13 @@ void service_accept_local_directories(const struct service *s);
  */
 void service_check_disk(struct service *s);
 
+/* ---- limits.c ---- */
+
+/* Gives the plan the mount options that the profiles of the units ask for. */
+void service_choose_mount_options(const struct service *s);
+/* Prints the limits in those profiles, and the options that a disk of the group lacks. */
+void service_print_limits(const struct service *s, FILE *out);
+
 /* ---- start.c ---- */
 
 bool service_needs_restart(const struct service *s);

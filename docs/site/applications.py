@@ -96,6 +96,7 @@ def describe(profile):
     no_isolation, rhel = profile.get('no_isolation'), profile.get('rhel_arguments')
     items = {
         'Data': describe_data(profile),
+        'Mount options': profile.get('mount_options') and f"'{profile['mount_options']}'.",
         'Health check': describe_check(profile),
         'Settings': profile.get('advice'),
         'Power cut': profile.get('unsynced'),

@@ -173,6 +173,7 @@ static bool is_allowed_in_dry_run(const char *method, const json_t *parameters)
 		{"UnitStep", "step", "inspect-storage"},
 		{"UnitStep", "step", "find-guard"},
 		{"UnitStep", "step", "list-guards"},
+		{"UnitStep", "step", "describe-profile"},
 		{"DatabaseStep", "step", "check-primary"},
 		{"DatabaseStep", "step", "check-standby"},
 		{"ScriptRun", "script", "keepalived-status"},

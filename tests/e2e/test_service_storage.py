@@ -72,7 +72,7 @@ def test_directories_share_a_disk(c):
     # The originals are outdated, so a removal must not return to them.
     assert f'stay on {DISK}' in c.run('n1', 'holdfast service remove app --yes')
     c.refuses(f'{ADD} --isolate --yes --local-data', f'Add --disk {DISK} to use them')
-    c.refuses(f'{ADD} --isolate --yes --disk {DISK}', 'already has the data of', status=0)
+    assert 'already has the data of' in c.run('n1', f'{ADD} --isolate --yes --disk {DISK}')
     c.run(c.group('n3', 'app')['current'], 'grep 2 /var/db/rows/a')
 
 
@@ -133,3 +133,16 @@ def test_disk_of_an_account_takes_no_further_directory(c):
     for paths in '/link /var/db', '/missing /var/db', '/sub /var/link':
         c.run(owner, f'{bind} source={paths.replace(" ", " mount_point=")}', status=1)
     c.run(owner, f'{bind} source=/sub mount_point=/var/db')
+
+
+def test_profile_asks_for_mount_options(c):
+    """Field case data-12."""
+    keys = 'units = [ "app.service" ]; limits = "Only IPv4."; mount_options = "sync,nodev";\n'
+    c.write_on_hosts('/etc/holdfast/profiles/app.conf', keys)
+    output = c.run('n1', f'{ADD} --isolate --yes --disk {DISK} --from n1')
+    assert 'Limits of app.service: Only IPv4.' in output, output
+    c.run(c.group('n3', 'app')['current'], 'findmnt /srv/app | grep nodev | grep -w sync')
+
+    c.on_hosts('mkdir /var/db; sed -i s/nodev/noexec/ /etc/holdfast/profiles/app.conf')
+    output = c.run('n1', 'holdfast service add app --data /var/db --dry-run')
+    assert 'needs the mount option noexec' in output and 'option sync' not in output, output

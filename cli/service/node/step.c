@@ -160,6 +160,13 @@ static json_t *find_data(const char *unit, const json_t *profile, const json_t *
 			 container_find_restart_policy(unit));
 }
 
+static json_t *describe_profile(const json_t *profile)
+{
+	return json_pack("{s:s, s:s, s:s}", "limits", field_get_string(profile, "limits"),
+			 "unsynced", field_get_string(profile, "unsynced"), "mount_options",
+			 field_get_string(profile, "mount_options"));
+}
+
 static json_t *run_step(const json_t *parameters)
 {
 	const char *unit = field_get_string(parameters, "unit");
@@ -188,6 +195,8 @@ static json_t *run_step(const json_t *parameters)
 	if (standby_has_step(step))
 		return standby_run_step(unit, step, parameters);
 	profile = profile_find(unit, false);
+	if (strcmp(step, "describe-profile") == 0)
+		return describe_profile(profile);
 	if (strcmp(step, "find-data") == 0)
 		return find_data(unit, profile, input);
 	return strcmp(step, "find-check") == 0 ? application_find_check(unit, profile, input)
