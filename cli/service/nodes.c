@@ -90,6 +90,12 @@ static bool is_socket_unit(const char *unit)
 	return strcmp(strrchr(unit, '.') ?: "", ".socket") == 0;
 }
 
+/* Such a unit starts a server on demand, which a server that always runs does not need. */
+static bool is_activator(const char *unit)
+{
+	return is_socket_unit(unit) || strcmp(strrchr(unit, '.') ?: "", ".path") == 0;
+}
+
 static void check_launchers(struct service *s, const char *node, const char *unit,
 			    const json_t *state)
 {
@@ -99,7 +105,7 @@ static void check_launchers(struct service *s, const char *node, const char *uni
 		const char *other = json_string_value(launcher);
 		bool is_target = strcmp(strrchr(other, '.') ?: "", ".target") == 0;
 
-		if (is_socket_unit(other))
+		if (is_activator(other))
 			add_launcher(s, node, other);
 		else if (!belongs_to_service(s, other) &&
 			 !(is_target && field_get_bool(state, "enabled")))
@@ -440,7 +446,7 @@ static bool is_still_started(struct service *s, const json_t *instance)
 
 	field_each (launcher, state, "started_by")
 		if (!belongs_to_service(s, json_string_value(launcher)) &&
-		    !is_socket_unit(json_string_value(launcher))) {
+		    !is_activator(json_string_value(launcher))) {
 			(void)snprintf(s->failure, sizeof s->failure,
 				       "%s is still started by %s on %s. Remove that dependency",
 				       unit, json_string_value(launcher), node);
