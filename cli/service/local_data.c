@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* `holdfast service add`: the directories that do not move with the service. */
 #include "cli/commands/config.h"
+#include "cli/service/layout.h"
 #include "cli/service/service.h"
 #include "cli/text.h"
 #include "include/status.h"
 
+#include <fnmatch.h>
 #include <string.h>
 
 void service_read_local_data_option(struct service *s, const char *value)
@@ -61,7 +63,9 @@ void service_print_data(const struct service *s, FILE *out)
 	const json_t *path;
 
 	field_each (path, s->plan, "mount_points")
-		text_printf(out, "The data in %s will move with it.\n", json_string_value(path));
+		if (fnmatch(STORAGE_MOUNT_POINTS "/*", json_string_value(path), 0) != 0)
+			text_printf(out, "The data in %s will move with it.\n",
+				    json_string_value(path));
 	for (size_t i = 0; (path = json_array_get(s->data, i)); i++)
 		text_printf(out, "Each node keeps its own %s.\n", json_string_value(path));
 	service_print_local_directories(s, out);

@@ -31,6 +31,8 @@ TEST(only_a_standard_or_a_declaration_makes_a_file_harmless, setup, teardown)
 		{"/opt/app/app.pid", WRITE_HARMLESS},
 		{"/var/lib/accepted/a/b", WRITE_HARMLESS},
 		{"/var/cache/app/page", WRITE_HARMLESS},
+		{"/var/lib/dpkg/alternatives/php-fpm.sock", WRITE_HARMLESS},
+		{"/var/lib/aptly/db/CURRENT", WRITE_DATA},
 		{"/var/cache/bind/Ka.private", WRITE_DOUBTFUL},
 		{"/var/lib/app/000003.log", WRITE_DOUBTFUL},
 		{"/opt/app/__pycache__/a.pyc", WRITE_DOUBTFUL},

@@ -94,6 +94,8 @@ bool application_matches_any(const char *path, const char *const *patterns);
 bool profile_lists_path(const json_t *profile, const char *key, const char *path);
 /* The file system hierarchy standard says that such a file holds no data. */
 bool application_is_log_or_runtime_file(const char *path);
+/* The file describes the node itself, as the records of the package manager do. */
+bool application_is_system_state(const char *path);
 /* The name suggests a cache or a log, which proves nothing. */
 bool application_looks_disposable(const char *path);
 /* Returns whether this very directory is one that many programs share, such as /var/lib. */

@@ -171,6 +171,8 @@ static void check_directory(const char *directory)
 		if ((unsigned char)*c < ' ' || *c == '\\' || strcmp(c, " ") == 0)
 			step_fail("the name %.200s has a character that systemd rejects",
 				  directory);
+	if (application_is_system_state(directory))
+		step_fail("%s cannot be moved, because each node needs its own", directory);
 	for (size_t i = 0; i < sizeof needed / sizeof *needed; i++)
 		if (contains_path(directory, needed[i]))
 			step_fail("%s cannot be moved, because it contains %s", directory,

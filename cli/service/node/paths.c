@@ -31,6 +31,13 @@ bool application_is_log_or_runtime_file(const char *path)
 	return application_matches_any(path, patterns);
 }
 
+bool application_is_system_state(const char *path)
+{
+	return fnmatch("@(/boot|/etc/ld.so.cache|/var/lib/@(alternatives|apt|dnf|dpkg|holdfast|rpm|"
+		       "selinux|systemd|ucf))?(/*)",
+		       path, FNM_EXTMATCH) == 0;
+}
+
 bool application_looks_disposable(const char *path)
 {
 	static const char *const patterns[] = {"*/cache", "*/.cache", "*/__pycache__",

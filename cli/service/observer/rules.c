@@ -73,7 +73,7 @@ enum write_kind rules_classify(const struct observed_service *service, const cha
 	if (profile_lists_path(service->profile, "data", file))
 		return WRITE_DATA;
 	if (profile_lists_path(service->profile, "caches", file) ||
-	    application_is_log_or_runtime_file(file))
+	    application_is_log_or_runtime_file(file) || application_is_system_state(file))
 		return WRITE_HARMLESS;
 	if (application_looks_disposable(file) || is_state_of_podman(file))
 		return WRITE_DOUBTFUL;
