@@ -91,10 +91,10 @@ static void choose_nodes(struct service *s, const char *from)
 	size_t limit = m->kind == STORAGE_NEW_VOLUME ? 2 : NODES_MAX;
 
 	if (from && owner && strcmp(from, owner) != 0)
-		service_refuse(
-			s,
-			"%s runs on %s. To use the data of %s, first run: holdfast group move %s %s",
-			s->unit, owner, from, field_get_string(s->plan, "group"), from);
+		service_refuse(s,
+			       "%s runs on %s. To use the data of %s, first run: "
+			       "holdfast group move %s %s",
+			       s->unit, owner, from, field_get_string(s->plan, "group"), from);
 	if (!from && !owner && json_array_size(nodes) > limit)
 		service_refuse(s,
 			       "more than two nodes can run %s. Choose the data with --from NODE",
@@ -397,8 +397,8 @@ static void check_new_disk(const struct service *s)
 		if (!field_get_bool(found, "usable"))
 			service_refuse(
 				s,
-				"the top directory of %s must belong to root, and be writable only by "
-				"root. If it has the data of one directory, name that one with "
+				"the top directory of %s must belong to root, and be writable "
+				"only by root. If it has the data of one directory, name that with "
 				"--mount-point DIR, and leave out --data",
 				m->device);
 		if (i == m->source)
@@ -426,10 +426,10 @@ static bool try_disk_of_group(struct service *s, const json_t *disk)
 		service_refuse(s, "the data are on %s. First run: holdfast group move %s %s",
 			       m->nodes[m->source], group, m->nodes[m->source]);
 	if (field_get_bool(found, "unmounted"))
-		service_refuse(
-			s,
-			"the storage of group %s is not mounted. First run: holdfast resource start %s",
-			group, field_get_string(disk, "resource"));
+		service_refuse(s,
+			       "the storage of group %s is not mounted. First run: "
+			       "holdfast resource start %s",
+			       group, field_get_string(disk, "resource"));
 	if (!field_get_bool(found, "usable"))
 		return false;
 	use_disk_of_group(m, disk);
@@ -519,11 +519,10 @@ static void set_input_of_plan(const struct service *s)
 static void accept_or_refuse_no_directory(struct service *s)
 {
 	if (is_protected(s) && json_array_size(field_get_array(s->plan, "mount_points")))
-		service_refuse(
-			s,
-			"these data of %s are already on the storage of its group. If it is stopped, "
-			"run: holdfast group start %s",
-			s->unit, field_get_string(s->plan, "group"));
+		service_refuse(s,
+			       "these data of %s are already on the storage of its group. If it is "
+			       "stopped, run: holdfast group start %s",
+			       s->unit, field_get_string(s->plan, "group"));
 	if (is_protected(s) || s->migration->kind == STORAGE_NEW_VOLUME)
 		service_refuse(
 			s,
@@ -609,7 +608,7 @@ void service_print_migration(const struct service *s, FILE *out)
 		return;
 	fputs(service_is_volume(m->device)
 		      ? "The originals will be kept as DIRECTORY.before-holdfast.\n"
-		      : "The originals will stay on each node, hidden while the disk is mounted there.\n",
+		      : "The originals will stay on each node, below the mount points.\n",
 	      out);
 	fputs("The service will be stopped for the last pass of the copy.\n", out);
 }
@@ -659,6 +658,7 @@ void service_print_storage_advice(const struct service *s)
 		must_be_named |= !may_choose_directory(json_string_value(path));
 	}
 	if (must_be_named)
-		fputs("  With either, name the directories outside /var, /srv and /opt with --data DIR,...\n",
+		fputs("  With either, name the directories outside /var, /srv and /opt with "
+		      "--data DIR,...\n",
 		      err);
 }

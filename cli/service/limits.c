@@ -68,7 +68,8 @@ static void print_missing_options(const json_t *disk, const char *unit, const ch
 		if (*option && !has_option(field_get_string(disk, "options"), option))
 			text_printf(
 				out,
-				"%s needs the mount option %s for its data. If they are on resource %s,\n"
+				"%s needs the mount option %s for its data. If they are on "
+				"resource %s,\n"
 				"add it to the key 'options' there with 'holdfast config edit'.\n",
 				unit, option, field_get_string(disk, "resource"));
 }

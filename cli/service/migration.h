@@ -64,7 +64,7 @@ struct migration {
 	bool volume_exists, volume_complete;
 	const char *volume_group, *empty_disk;
 	bool lacks_group[2]; /* The volume group must be created on `empty_disk`. */
-	/* The unused, complete volumes of one directory each, as service_list_volumes() has them. */
+	/* The unused, complete volumes of one directory each, from service_list_volumes(). */
 	json_t *direct_volumes;
 };
 

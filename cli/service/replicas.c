@@ -215,8 +215,8 @@ static json_int_t check_both_storages(struct service *s)
 	if (field_get_int(a, "sector_bytes") != field_get_int(b, "sector_bytes"))
 		service_refuse(
 			s,
-			"the disks of %s have sectors of %d bytes, and those of %s of %d bytes. Use "
-			"disks with the same logical sector size",
+			"the disks of %s have sectors of %d bytes, and those of %s of %d bytes. "
+			"Use disks with the same logical sector size",
 			m->nodes[0], (int)field_get_int(a, "sector_bytes"), m->nodes[1],
 			(int)field_get_int(b, "sector_bytes"));
 	return MIN(field_get_int(a, "free_bytes"), field_get_int(b, "free_bytes"));

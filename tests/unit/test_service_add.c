@@ -384,7 +384,8 @@ TEST(unit_that_needs_the_mounts_of_the_host_is_recognized)
 static const char *find_data(void)
 {
 	json_auto_t *profile = node.profile ? parse_json(node.profile) : NULL;
-	json_auto_t *found = application_find_data(UNIT, profile, NULL);
+	struct application_data data = application_find_data(UNIT, profile, NULL);
+	json_auto_t *found = data.found, *writable = data.writable;
 
 	command_user = command_user ?: "";
 	return keep_until_exit(json_dumps(found, 0));

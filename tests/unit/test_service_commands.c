@@ -168,7 +168,8 @@ TEST(addition_sets_its_keys_although_the_witness_is_offline)
 	cluster = (struct cluster){0};
 	assert_has(run(ADD " --local-data", CLI_OK, ""),
 		   "'local_data': true, 'mode': '', 'mount_point': null, "
-		   "'read_only_shares': true}\napply add-service\n");
+		   "'read_only_shares': true}\n"
+		   "n1 describe-profile\nn2 describe-profile\napply add-service\n");
 	assert_has(actions, "'checks': {'app.service': {'type': 'tcp'}}");
 	assert_has(actions, "apply complete-service\n");
 	assert_lacks(run(ADD, CLI_OK, ""), "local_data");

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * `holdfast service add --replicate` (docs/design/applications.md, "Moving data to the storage"). The
- * real command runs the real steps, mkfs.ext4 and rsync. The volume is a loop device, and each of
- * the nodes n1 and n2 has its own /run/srv and its own units. The daemon and systemd are faked.
+ * `holdfast service add --replicate` (docs/design/applications.md, "Moving data to the storage").
+ * The real command runs the real steps, mkfs.ext4 and rsync. The volume is a loop device, and each
+ * of the nodes n1 and n2 has its own /run/srv and its own units. The daemon and systemd are faked.
  */
 #include "cli/call.h"
 #include "cli/commands/config.h"
@@ -43,6 +43,7 @@ static struct world {
 	int rsync_status[2];	    /* of each pass, if not 0 */
 	bool copy_is_terminated;    /* in its last pass */
 	bool config_is_refused;
+	bool has_volume;       /* The group has mounted the volume, and --replicate is not given. */
 	const char *more_data; /* the value of --data */
 	bool finds_no_data;    /* --replicate names no directory, and the search finds none */
 
@@ -348,6 +349,11 @@ static enum cli_exit plan_and_replicate(struct cli *cli, const struct cli_args *
 				       "running", w->running, "stop", true),
 	};
 
+	if (w->has_volume)
+		(void)json_object_update_new(
+			(json_t *)(uintptr_t)s.plan,
+			json_pack("{s:[{s:s, s:s}], s:{s:s}}", "disks", "device", DEVICE,
+				  "mount_point", in_scratch("mounted"), "resources", UNIT, "app"));
 	service_read_storage_options(&s, args);
 	service_plan_migration(&s, args);
 	service_carry_out_plan(&s);
@@ -365,6 +371,8 @@ static const char *replicate_from(const char *node, int wanted_code)
 
 	args.value[cli_find_option(args.options, "--replicate") - args.options] =
 		w->finds_no_data ? "" : DIRECTORY;
+	if (w->has_volume)
+		args.value[cli_find_option(args.options, "--replicate") - args.options] = NULL;
 	args.value[cli_find_option(args.options, "--from") - args.options] = node;
 	args.value[cli_find_option(args.options, "--data") - args.options] = w->more_data;
 	*w->log = '\0';
@@ -499,6 +507,23 @@ TEST(several_directories_share_one_volume, setup, teardown)
 	shell_in_scratch(
 		"cd mounted/.holdfast; test $(stat -c %%a .) = 700; test $(ls | wc -l) = 3; "
 		"grep -q one run-srv-a%%2db/file; grep -q two run-srv-a-b/file");
+	unmount_volume();
+}
+
+TEST(directory_is_added_to_the_volume_of_a_protected_service, setup, teardown)
+{
+	w->is_protected = w->has_volume = true;
+	w->more_data = DIRECTORY;
+	w->last_writes = "echo later >table";
+	assert_has(replicate(CLI_FAILED), "is not mounted");
+	shell_in_scratch("mkfs.ext4 -q " DEVICE "; mount " DEVICE " mounted; touch mounted/old; "
+			 "chown nobody mounted");
+	assert_has(replicate(CLI_FAILED), "an account other than root");
+	shell_in_scratch("chown root mounted");
+	(void)replicate(APPLIED);
+	assert_lacks(w->log, "VolumeCreate");
+	assert_true(exists("mounted/old") && exists("n1/data" ORIGINAL_SUFFIX "/table"));
+	assert_string_equal(scratch_read(COPY "/table"), "later\n");
 	unmount_volume();
 }
 

@@ -181,8 +181,9 @@ static void check_directory(const char *directory)
 		step_fail("the name %.200s is too long", directory);
 	while ((mount = mountinfo_next(&table)))
 		if (contains_path(directory, mountinfo_unescape(mount->target, resolved)))
-			step_fail("%.200s cannot be moved while %.200s is mounted", directory,
-				  mount->target);
+			step_fail("%.200s cannot be moved while %.200s is mounted. Name the "
+				  "directories beside that one",
+				  directory, mount->target);
 	if (lstat(directory, &st) == 0 && (!S_ISDIR(st.st_mode) || st.st_mode & S_ISVTX))
 		step_fail(
 			"%.200s is no directory, or one that all users share. Move the data into a "
