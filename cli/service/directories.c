@@ -401,6 +401,12 @@ static void check_new_disk(const struct service *s)
 				"only by root. If it has the data of one directory, name that with "
 				"--mount-point DIR, and leave out --data",
 				m->device);
+		/* Those may be the current data, and the node's own an outdated original. */
+		if (!s->mount_point && json_object_get(found, "other_entry"))
+			service_refuse(s,
+				       "%s already has files, such as %s. Name the directory to "
+				       "which they belong with --mount-point DIR, or delete them",
+				       m->device, field_get_string(found, "other_entry"));
 		if (i == m->source)
 			check_free_space(s, found);
 	}

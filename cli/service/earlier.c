@@ -48,6 +48,10 @@ void service_refuse_guard(const struct service *s, const struct guard *guard)
 	const char *option = service_is_volume(guard->device) ? "--replicate" : "--disk ";
 	const char *value = service_is_volume(guard->device) ? "" : guard->device;
 
+	if (s->mount_point && !s->migration && !service_is_volume(guard->device)) {
+		option = "--data ";
+		value = guard->directory;
+	}
 	if (!guard->complete)
 		service_refuse(s,
 			       "%s was partly copied to %s. Add %s%s to continue, or undo that "

@@ -119,6 +119,9 @@ def test_directory_is_added_later(c):
 def test_disk_of_an_account_takes_no_further_directory(c):
     c.run('n1', f'mkdir /mnt; mount {DISK} /mnt; cp -a /srv/app/. /mnt; umount /mnt')
     c.on_hosts('mkdir /var/db')
+    c.run('n1', f'mount {DISK} /mnt; chown root /mnt; umount /mnt')
+    c.refuses(f'{ADD} --isolate --disk {DISK} --from n1', 'already has files, such as hostname')
+    c.run('n1', f'mount {DISK} /mnt; chown shop /mnt; umount /mnt')
     add = f'{ADD} --isolate --yes --disk {DISK} --mount-point /srv/app'
     c.refuses(f'{add} --data /var/db', 'must belong to root')
     c.run('n1', add)

@@ -11,6 +11,7 @@
 #include "lib/util/mountinfo.h"
 #include "lib/util/program.h"
 
+#include <dirent.h>
 #include <err.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -535,11 +536,34 @@ static bool is_controlled_by_root(const char *path)
 	       place_add_writers(ROOT_ONLY, &st) == ROOT_ONLY;
 }
 
+/* Returns the name of an entry at the top of a file system that is no copy of ours, or NULL. */
+static json_t *find_other_entry(const char *top)
+{
+	static const char *const expected[] = {".", "..", "lost+found", COPIES_DIRECTORY};
+	DIR *directory = opendir(top);
+	const struct dirent *entry;
+	json_t *found = NULL;
+
+	if (!directory)
+		step_fail("cannot read the file system: %s", strerror(errno));
+	while (!found && (entry = readdir(directory))) {
+		bool is_expected = false;
+
+		for (size_t i = 0; i < sizeof expected / sizeof *expected; i++)
+			is_expected |= strcmp(entry->d_name, expected[i]) == 0;
+		if (!is_expected)
+			found = status_string_to_json(entry->d_name);
+	}
+	(void)closedir(directory);
+	return found;
+}
+
 /* Fails if a disk that the cluster does not manage is in use, except by an earlier copy. */
 static json_t *inspect_storage(const char *device, const char *mount_point)
 {
 	char unit[UNIT_NAME_SIZE], log[PATH_MAX], top[PATH_MAX + 2];
 	struct statvfs fs = {0};
+	json_t *other_entry;
 	bool usable;
 
 	if (*mount_point && !path_is_mount_point(mount_point))
@@ -558,11 +582,12 @@ static json_t *inspect_storage(const char *device, const char *mount_point)
 	(void)snprintf(top, sizeof top, "%s/.",
 		       *mount_point ? mount_point : application_mount_for_reading(device));
 	usable = is_controlled_by_root(top) && statvfs(top, &fs) == 0;
+	other_entry = find_other_entry(top);
 	/* The end of the namespace would release the device only later. */
 	if (!*mount_point)
 		(void)umount2(top, 0);
-	return json_pack("{s:b, s:I}", "usable", usable, "free_bytes",
-			 (json_int_t)(fs.f_bavail * fs.f_frsize));
+	return json_pack("{s:b, s:o*, s:I}", "usable", usable, "other_entry", other_entry,
+			 "free_bytes", (json_int_t)(fs.f_bavail * fs.f_frsize));
 }
 
 static void mount_storage(const struct copy *copy)
