@@ -287,8 +287,10 @@ bool proc_find_in_path(const char *name, char ret[static PATH_MAX]);
 /* State for evicting the processes that keep a block device busy. */
 struct proc_users {
 	dev_t device;
+	/* The device in the mount table if its files report others, as on btrfs; otherwise 0. */
+	dev_t superblock;
 	enum {
-		PROC_USERS_OF_FILES, /* Processes with open files on the device's file system. */
+		PROC_USERS_OF_FILES, /* Processes with files or sockets on its file system. */
 		/*
 		 * Processes that have the device mounted in another namespace, such as containers.
 		 * There are none while the caller's own namespace has it mounted.
@@ -299,6 +301,7 @@ struct proc_users {
 	bool urgent;			 /* Send SIGKILL immediately, without a grace period. */
 	unsigned int round, empty_scans; /* Rounds so far, and scans that found no process. */
 	int n;				 /* The largest number of processes found in one scan. */
+	bool includes_init;		 /* The last scan has found PID 1, which gets no signal. */
 #define PROC_USERS_SIZE 48
 	char names[PROC_USERS_SIZE]; /* Names of the first processes found. */
 };

@@ -3,6 +3,7 @@
 #include "disk/fs/mount.h"
 
 #include "disk/scsi/backing.h"
+#include "disk/fs/holders.h"
 #include "disk/fs/logical_volume.h"
 #include "disk/scsi/queueing.h"
 #include "disk/fs/refresh.h"
@@ -895,6 +896,7 @@ static bool unmount_killing_users(struct mount_op *op, struct libmnt_fs *fs)
 	const char *target = find_path_to_mount(op, fs, path, &fd);
 	const int how = UMOUNT_NOFOLLOW | (is_foreign_bind_mount(op, fs) ? MNT_DETACH : 0);
 	struct proc_users users = {.urgent = op->urgent};
+	char holder[HOLDER_TEXT_SIZE] = "";
 	struct statx st;
 
 	while (umount2(target, how) < 0) {
@@ -913,6 +915,8 @@ static bool unmount_killing_users(struct mount_op *op, struct libmnt_fs *fs)
 			    (users.device && users.device != device))
 				break;
 			users.device = device;
+			if (device != mnt_fs_get_devno(fs))
+				users.superblock = mnt_fs_get_devno(fs);
 		} else if (errno == EIO && is_mount_of_our_device(op, fs)) {
 			/*
 			 * The file system has shut down, so statx() fails; see
@@ -924,11 +928,15 @@ static bool unmount_killing_users(struct mount_op *op, struct libmnt_fs *fs)
 			return false;
 		}
 		if (!proc_evict_device_users(&users)) {
-			set_errmsg(op, "%.40s is used by the kernel (NFS, a loop device, swap)",
-				   target);
+			set_errmsg(op, "%.40s is used by %.43s", target,
+				   holders_describe(&users, holder));
 			return false;
 		}
+		if (users.includes_init && users.round == 1)
+			holders_stop_socket_units(&users, holder);
 	}
+	if (*holder)
+		set_errmsg(op, "stopped %s to allow the unmount", holder);
 	report_killed_users(op, &users);
 	return true;
 }

@@ -2,6 +2,7 @@
 /* Finds the processes that use a block device by scanning /proc, and terminates them. */
 #include "include/proc.h"
 
+#include "lib/proc/hidden_files.h"
 #include "lib/util/file.h"
 #include "lib/util/mountinfo.h"
 #include "lib/util/parse.h"
@@ -48,28 +49,10 @@ static bool is_on_failed_xfs(int dir, const char *name, dev_t device)
 	struct statfs fs;
 	uint32_t id[2];
 
-	if (fd < 0 || fstatfs(fd, &fs) < 0 || fs.f_type != XFS_SUPER_MAGIC)
+	if (fstatfs(*name ? fd : dir, &fs) < 0 || fs.f_type != XFS_SUPER_MAGIC)
 		return false;
 	memcpy(id, &fs.f_fsid, sizeof id);
 	return id[0] == device;
-}
-
-/*
- * Returns whether the file is stored on the device or, for PROC_USERS_OF_DEVICE, is the device
- * itself. Only cached attributes are used, because the file may be on a network file system that
- * hangs.
- */
-static bool is_file_on_device(int dir, const char *name, const struct proc_users *users)
-{
-	struct statx st;
-
-	if (statx(dir, name, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, STATX_TYPE, &st) < 0)
-		return errno == EIO && users->kind != PROC_USERS_OF_DEVICE &&
-		       is_on_failed_xfs(dir, name, users->device);
-	if (users->kind == PROC_USERS_OF_DEVICE)
-		return S_ISBLK(st.stx_mode) &&
-		       makedev(st.stx_rdev_major, st.stx_rdev_minor) == users->device;
-	return makedev(st.stx_dev_major, st.stx_dev_minor) == users->device;
 }
 
 /* Builds the path /proc/PID/NAME and returns `ret`. */
@@ -79,15 +62,69 @@ static const char *format_proc_path(pid_t pid, const char *name, char ret[static
 	return ret;
 }
 
-static bool has_open_file_on_device(const char *path, const struct proc_users *users)
+/* Returns whether the mount with this ID, in the thread's namespace, is of that file system. */
+static bool is_mount_of(pid_t tid, uint64_t id, dev_t superblock)
 {
-	DIR *dir = opendir(path);
+	char path[PATH_SIZE];
+	_cleanup_(mountinfo_close) struct mountinfo table =
+		mountinfo_open(AT_FDCWD, format_proc_path(tid, "mountinfo", path));
+	const struct mountinfo_entry *mount;
+
+	while ((mount = mountinfo_next(&table)))
+		if (mount->id == id)
+			return mount->device == superblock;
+	return false;
+}
+
+/*
+ * Returns whether the thread's file is stored on the device or, for PROC_USERS_OF_DEVICE, is the
+ * device itself. Only cached attributes are used, because the file may be on a network file system
+ * that hangs.
+ */
+static bool is_file_on_device(pid_t tid, int dir, const char *name, const struct proc_users *users)
+{
+	const int flags = AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT | AT_EMPTY_PATH;
+	struct statx st;
+
+	if (statx(dir, name, flags, STATX_TYPE | STATX_MNT_ID, &st) < 0)
+		return errno == EIO && users->kind != PROC_USERS_OF_DEVICE &&
+		       is_on_failed_xfs(dir, name, users->device);
+	if (users->kind == PROC_USERS_OF_DEVICE)
+		return S_ISBLK(st.stx_mode) &&
+		       makedev(st.stx_rdev_major, st.stx_rdev_minor) == users->device;
+	if (makedev(st.stx_dev_major, st.stx_dev_minor) == users->device)
+		return true;
+	/* A server can have too many connections to read the mount table for each. */
+	if (!users->superblock || st.stx_dev_major != 0 || (S_ISSOCK(st.stx_mode) && *name))
+		return false;
+	return is_mount_of(tid, st.stx_mnt_id, users->superblock);
+}
+
+/* Takes ownership of `fd`, which is a result of hidden_files.h. */
+static bool is_hidden_file_on_device(pid_t tid, int fd, const struct proc_users *users)
+{
+	_cleanup_close_ int file = fd;
+
+	return file >= 0 && is_file_on_device(tid, file, "", users);
+}
+
+static bool has_open_file_on_device(pid_t tid, const struct proc_users *users)
+{
+	char path[PATH_SIZE];
+	DIR *dir = opendir(format_proc_path(tid, "fd", path));
 	const struct dirent *entry;
 	bool found = false;
 
-	while (dir && !found && (entry = readdir(dir)))
-		found = entry->d_name[0] != '.' &&
-			is_file_on_device(dirfd(dir), entry->d_name, users);
+	while (dir && !found && (entry = readdir(dir))) {
+		uint64_t fd;
+
+		if (parse_u64(entry->d_name, 0, INT_MAX, &fd) < 0)
+			continue;
+		found = is_file_on_device(tid, dirfd(dir), entry->d_name, users);
+		if (!found && users->kind == PROC_USERS_OF_FILES)
+			found = is_hidden_file_on_device(tid, proc_open_socket_file(tid, (int)fd),
+							 users);
+	}
 	if (dir)
 		(void)closedir(dir);
 	return found;
@@ -107,13 +144,23 @@ static bool maps_mention_device(const char *path, dev_t device)
 	return found;
 }
 
+/* The mount table has an anonymous device number for btrfs, which only root can mount. */
+static bool is_btrfs_on_device(const struct mountinfo_entry *mount, dev_t device)
+{
+	char source[PATH_MAX];
+	struct stat st;
+
+	return strcmp(mount->type, "btrfs") == 0 &&
+	       stat(mountinfo_unescape(mount->source, source), &st) == 0 && st.st_rdev == device;
+}
+
 static bool table_has_mount(int dir, const char *path, dev_t device)
 {
 	_cleanup_(mountinfo_close) struct mountinfo table = mountinfo_open(dir, path);
 	const struct mountinfo_entry *mount;
 
 	while ((mount = mountinfo_next(&table)))
-		if (mount->device == device)
+		if (mount->device == device || is_btrfs_on_device(mount, device))
 			return true;
 	return false;
 }
@@ -174,17 +221,24 @@ static bool thread_has_file(pid_t tid, const struct proc_users *users)
 	 * The `maps` file reveals files that are still mapped although no longer open, such as
 	 * libraries.
 	 */
-	return is_file_on_device(AT_FDCWD, format_proc_path(tid, "cwd", path), users) ||
-	       is_file_on_device(AT_FDCWD, format_proc_path(tid, "root", path), users) ||
-	       is_file_on_device(AT_FDCWD, format_proc_path(tid, "exe", path), users) ||
-	       has_open_file_on_device(format_proc_path(tid, "fd", path), users) ||
-	       maps_mention_device(format_proc_path(tid, "maps", path), users->device);
+	return is_file_on_device(tid, AT_FDCWD, format_proc_path(tid, "cwd", path), users) ||
+	       is_file_on_device(tid, AT_FDCWD, format_proc_path(tid, "root", path), users) ||
+	       is_file_on_device(tid, AT_FDCWD, format_proc_path(tid, "exe", path), users) ||
+	       has_open_file_on_device(tid, users) ||
+	       maps_mention_device(format_proc_path(tid, "maps", path),
+				   users->superblock ?: users->device);
 }
 
 static bool thread_uses_device(pid_t tid, const struct proc_users *users)
 {
 	return users->kind == PROC_USERS_OF_MOUNTS ? thread_has_mount(tid, users->device)
 						   : thread_has_file(tid, users);
+}
+
+static bool thread_waits_for_file(pid_t tid, const struct proc_users *users)
+{
+	return users->kind == PROC_USERS_OF_FILES &&
+	       is_hidden_file_on_device(tid, proc_open_awaited_file(tid), users);
 }
 
 /* Returns whether two threads of a process may hold different files or mounts. */
@@ -209,8 +263,10 @@ static bool process_uses_device(pid_t pid, const struct proc_users *users)
 	uint64_t tid;
 
 	while (threads && !found && (entry = readdir(threads))) {
-		if (parse_u64(entry->d_name, 1, INT_MAX, &tid) < 0 || (pid_t)tid == pid ||
-		    !threads_differ(checked, (pid_t)tid))
+		if (parse_u64(entry->d_name, 1, INT_MAX, &tid) < 0)
+			continue;
+		found = thread_waits_for_file((pid_t)tid, users);
+		if (found || (pid_t)tid == pid || !threads_differ(checked, (pid_t)tid))
 			continue;
 		checked = (pid_t)tid;
 		found = thread_uses_device(checked, users);
@@ -277,9 +333,12 @@ bool proc_evict_device_users(struct proc_users *users)
 	bool kills = users->urgent || users->round >= TERM_ROUNDS;
 	int n = -1;
 
-	if (users->round == 0 || (kills && users->round % KILL_ROUNDS == 0))
+	if (users->round == 0 || (kills && users->round % KILL_ROUNDS == 0)) {
+		users->includes_init =
+			users->kind == PROC_USERS_OF_FILES && thread_has_file(1, users);
 		n = signal_all_device_users(users, kills ? SIGKILL : SIGTERM,
 					    users->round == 0 ? users->names : NULL);
+	}
 	if (n > users->n)
 		users->n = n;
 	users->empty_scans = n > 0 ? 0 : users->empty_scans + (n == 0);

@@ -49,6 +49,7 @@ bool mountinfo_parse_line(char *line, struct mountinfo_entry *ret)
 		if (user && !strstr(tail, ",allow_other"))
 			ret->private_to = (uid_t)strtoul(user + strlen(",user_id="), NULL, 10);
 	}
+	ret->id = strtoul(field[FIELD_ID], NULL, 10);
 	ret->root = field[FIELD_ROOT];
 	ret->target = field[FIELD_TARGET];
 	ret->writable = strncmp(field[FIELD_OPTIONS], "rw", 2) == 0;

@@ -17,6 +17,7 @@
 
 /* One mount. The strings keep the kernel's octal escapes, so they contain no white space. */
 struct mountinfo_entry {
+	unsigned long id;
 	dev_t device;
 	const char *root; /* the directory of the file system that is mounted */
 	const char *target, *type, *source;

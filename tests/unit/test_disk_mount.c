@@ -24,6 +24,7 @@
 #include "scsi_target.h"
 #include "include/lvm.h"
 #include "tests/unit/loop_device.h"
+#include "tests/unit/support.h"
 #include "tests/unit/test.h"
 
 struct fixture {
@@ -141,7 +142,7 @@ TEST(mount_of_a_user_is_not_taken_for_the_disk, setup, teardown)
 /* Starts the shell command `user` in the background and stores its PID in `pid`. */
 static void start_user_process(const struct fixture *f, const char *user, char pid[static 16])
 {
-	char script[160];
+	char script[512];
 
 	/* Wait until the shell has been replaced by sleep. */
 	snprintf(script, sizeof script,
@@ -172,6 +173,107 @@ TEST(stop_kills_processes_using_mount, setup, teardown)
 		assert_non_null(strstr(f->errmsg, "killed sleep ("));
 		assert_non_null(strstr(f->errmsg, pid));
 	}
+}
+
+#define PYTHON_USER(code)                                                     \
+	"python3 -c \"import os, socket as S; s = S.socket(S.AF_UNIX); " code \
+	"; s.set_inheritable(True); os.execlp('sleep', 'sleep', '1000')\" >&- 2>&-"
+
+/* A bound socket keeps the mount busy, although its descriptor belongs to no file system. */
+TEST(stop_kills_processes_with_a_socket_on_the_mount, setup, teardown)
+{
+	static const char *const users[] = {
+		"exec " PYTHON_USER("s.bind('$M/a')"),
+		"exec " PYTHON_USER("s = S.socket(S.AF_UNIX, S.SOCK_DGRAM); s.bind('$M/b')"),
+		"exec " PYTHON_USER("os.chdir('$M'); s.bind('c'); os.unlink('c'); os.chdir('/')"),
+		"exec unshare --net " PYTHON_USER("s.bind('$M/d')"),
+		"exec " PYTHON_USER("s.bind('$M/e'); s.listen(); c = S.socket(S.AF_UNIX); "
+				    "c.connect('$M/e'); s = s.accept()[0]"),
+	};
+	struct fixture *f = *state;
+	char bystander[16];
+
+	start_user_process(f, "exec " PYTHON_USER("s.bind('beside')"), bystander);
+	EACH (user, users) {
+		char pid[16] = "";
+
+		assert_int_equal(start_mount(f), MOUNT_DONE);
+		start_user_process(f, *user, pid);
+		assert_int_equal(stop_mount(f), MOUNT_DONE);
+		assert_non_null(strstr(f->errmsg, pid));
+		assert_null(strstr(f->errmsg, bystander));
+	}
+	assert_int_equal(kill((pid_t)strtol(bystander, NULL, 10), SIGKILL), 0);
+}
+
+/* A client of a FIFO waits in open(2) once its server has stopped, and has no descriptor yet. */
+TEST(stop_kills_processes_that_wait_for_a_fifo, setup, teardown)
+{
+	static const char *const scripts[][2] = {
+		{"$M/fifo", ":"}, {"a/b/fifo", "rm $M/fifo"}, {"link", ":"}};
+	struct fixture *f = *state;
+
+	must_run(f, "ln -s $M/fifo link");
+	EACH (row, scripts) {
+		char script[200], pid[16] = "";
+
+		assert_int_equal(start_mount(f), MOUNT_DONE);
+		snprintf(script, sizeof script,
+			 "rm -f $M/fifo; mkfifo $M/fifo; timeout 60 cat %s >/dev/null 2>&1 & "
+			 "until p=$(pgrep -P $!) && grep -q 'fifo\\|partner' /proc/$p/wchan; "
+			 "do :; done; %s; echo $p",
+			 (*row)[0], (*row)[1]);
+		assert_int_equal(run_script(f, script, pid, sizeof pid), 0);
+		assert_int_equal(stop_mount(f), MOUNT_DONE);
+		assert_non_null(strstr(f->errmsg, pid));
+	}
+}
+
+/* Each subvolume has a device number of its own. */
+TEST(stop_kills_processes_in_a_btrfs_subvolume, setup, teardown)
+{
+	static const char *const users[] = {
+		"cd $M/sub && exec sleep 1000 >&- 2>&-",
+		"exec unshare -m --propagation private sleep 1000 >&- 2>&-",
+	};
+	struct fixture *f = *state;
+	char pid[16];
+
+	if (run_script(f, "grep -qw btrfs /proc/filesystems && command -v btrfs >/dev/null", NULL,
+		       0))
+		skip();
+	must_run(f, "truncate -s 128M img; losetup -c $L; mkfs.btrfs -q -f $L >/dev/null");
+	EACH (user, users) {
+		assert_int_equal(start_mount(f), MOUNT_DONE);
+		must_run(f, "test -d $M/sub || btrfs -q subvolume create $M/sub");
+		start_user_process(f, *user, pid);
+		assert_int_equal(stop_mount(f), MOUNT_DONE);
+		assert_non_null(strstr(f->errmsg, pid));
+	}
+}
+
+TEST(failed_stop_names_a_loop_device_or_a_swap_file, setup, teardown)
+{
+	struct fixture *f = *state;
+	char loop[64], release[100];
+	enum mount_result result;
+
+	f->spec.urgent = true;
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	must_run(f, "umask 077; head -c 1M /dev/zero >$M/file; mkswap -q $M/file");
+	assert_int_equal(run_script(f, "$ATTACH $M/file", loop, sizeof loop), 0);
+	result = stop_mount(f);
+	snprintf(release, sizeof release, "losetup -d %s", loop);
+	must_run(f, release);
+	assert_int_equal(result, MOUNT_FAILED);
+	assert_non_null(strstr(f->errmsg, loop));
+
+	if (run_script(f, "swapon $M/file", NULL, 0) != 0)
+		skip();
+	result = stop_mount(f);
+	must_run(f, "swapoff $M/file");
+	assert_int_equal(result, MOUNT_FAILED);
+	assert_non_null(strstr(f->errmsg, "swap file file"));
 }
 
 enum hideout { IN_CHROOT, THREAD_IN_NAMESPACE, THREAD_WITH_OWN_FILES, MAIN_THREAD_EXITED };
