@@ -368,6 +368,9 @@ enum cli_exit cli_service_sync(struct cli *cli, const struct cli_args *args)
 	} else if (!v.unchecked) {
 		text_printf(out, json_array_size(changes) ? "Nothing was changed.\n"
 							  : "No file needs to be copied.\n");
+		if (json_array_size(paths) && !json_array_size(changes))
+			text_printf(out, "If the comparison lacks a path, add it to the key "
+					 "compared_paths of the resource: holdfast config edit\n");
 	}
 	if (v.unchecked)
 		cli_fail_exit(cli, CLI_FAILED, "Incomplete",

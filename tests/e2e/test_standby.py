@@ -178,6 +178,27 @@ def test_script_of_the_command_is_compared(c):
 
 
 @pytest.mark.slow
+def test_added_paths_are_compared(c):
+    """Field case data-6: no file of the web server names the configuration of its application."""
+    c.on_hosts('useradd --system shop; install -d -o shop /opt/site; mkdir /etc/blog /etc/private')
+    c.add_service()
+    c.run('n1', 'echo password | tee /etc/blog/config.php /etc/private/key /usr/share/blog.ini')
+    c.run('n1', f'{AS_SHOP} ln -s /etc/private /opt/site/link')
+    assert not c.findings()
+    assert 'compared_paths' in c.run('n1', f'{SYNC_OLDER} /etc/blog --yes')
+
+    pid = c.run('n1', 'systemctl show -p MainPID app')
+    key = 'compared_paths = [ "/etc/blog", "/usr/share/blog.*", "/opt/site/link/*" ];'
+    c.run('n3', f"sed 's|unit = .app.service.;|& {key}|' /etc/holdfast/holdfast.conf >/root/new")
+    c.run('n3', 'holdfast config apply --yes /root/new')
+    assert c.findings() == ['/etc/blog/config.php is missing', '/usr/share/blog.ini is missing']
+    c.wait_problem('standby-differs', '/etc/blog/config.php is missing')
+    c.run('n1', f'{SYNC} --yes; {CHECK}')
+    c.run('n2', 'grep password /etc/blog/config.php; test ! -e /etc/private/key')
+    assert c.run('n1', 'systemctl show -p MainPID app') == pid
+
+
+@pytest.mark.slow
 def test_disk_that_only_the_owner_mounts(c):
     """The cluster does not know the disk. The standby must neither mount it nor fill its place."""
     mount = '[Mount]\nWhat=none\nWhere=/etc/shop/disk\nType=tmpfs\n'

@@ -89,6 +89,7 @@ VALUES = {
         demote = {TRUE}; user = "nobody"; watch_processes = false; status = [ "/bin/false" ];
         guests = "none";''',
     'resources/systemd': f'''{SERVICE} unit = "spare@b.service"; read_only_shares = true;
+        compared_paths = [ "/etc/spare" ];
         local_data = true; best_effort_isolation = true;''',
     'resources/ocf': f'''{SERVICE} agent = "soak:other"; parameters = {{ name = "a" }};
         secrets = {{ word = "/etc/holdfast/bmc.secret" }}; promotable = false;

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Lists the files and packages of a service that should be the same on all nodes. Only root can add
- * a path to that list: through a profile, the unit, a package, or a file that only root can change.
+ * a path to that list: through the cluster's configuration, a profile, the unit, a package, or a
+ * file that only root can change.
  */
 #include "cli/service/node/standby.h"
 #include "lib/util/local_path.h"
@@ -53,6 +54,7 @@ struct collection {
 	const struct standby *s;
 	struct manifest *manifest;
 	json_t *queue; /* of [path, origin] */
+	json_t *added; /* the resolved "paths" of the key compared_paths */
 	size_t bytes;  /* read so far */
 };
 
@@ -76,14 +78,25 @@ static void enqueue_matches(struct collection *c, const char *pattern, enum orig
 		enqueue(c, paths.gl_pathv[i], origin);
 }
 
-static bool matches_key(const struct collection *c, const char *key, const char *path)
+static bool matches_any(const json_t *object, const char *key, const char *path)
 {
 	const json_t *pattern;
 
-	field_each (pattern, c->s->profile, key)
+	field_each (pattern, object, key)
 		if (fnmatch(json_string_value(pattern), path, FNM_LEADING_DIR) == 0)
 			return true;
 	return false;
+}
+
+/* An administrator's word overrides every guess about what is not configuration. */
+static bool is_added(const struct collection *c, const char *path)
+{
+	return matches_any(c->added, "paths", path);
+}
+
+static bool matches_key(const struct collection *c, const char *key, const char *path)
+{
+	return matches_any(c->s->profile, key, path) && !is_added(c, path);
 }
 
 static bool is_packaged(const char *path)
@@ -96,16 +109,18 @@ static bool is_packaged(const char *path)
 /* The versions of the packages stand for their files. */
 static bool is_excluded(const struct collection *c, const char *path)
 {
-	/* Files of editors and package managers, and places without lasting configuration. */
-	static const char *const patterns[] = {"*/.*.sw?",   "*/.git",	 "*~",	      "*.dpkg-*",
-					       "*.ucf-*",    "*.rpmnew", "*.rpmsave", "/dev",
-					       "/proc",	     "/run",	 "/sys",      "/tmp",
-					       "/var/cache", "*/log",	 "*/logs",    "*.log"};
+	static const char leftovers[] = "*@(/.*.sw?|/.git|~|.dpkg-*|.ucf-*|.rpmnew|.rpmsave)";
+	static const char transient[] = "@(/dev|/proc|/run|/sys|/tmp)";
+	static const char logs_and_caches[] = "@(/var/cache|*/log|*/logs|*.log)";
+	const int flags = FNM_EXTMATCH | FNM_LEADING_DIR;
 
-	for (size_t i = 0; i < sizeof patterns / sizeof *patterns; i++)
-		if (fnmatch(patterns[i], path, FNM_LEADING_DIR) == 0)
-			return true;
-	return is_packaged(path) || matches_key(c, "data", path) || strlen(path) > PATH_LENGTH_MAX;
+	if (strlen(path) > PATH_LENGTH_MAX || fnmatch(leftovers, path, flags) == 0 ||
+	    fnmatch(transient, path, flags) == 0)
+		return true;
+	if (is_added(c, path))
+		return false;
+	return fnmatch(logs_and_caches, path, flags) == 0 || is_packaged(path) ||
+	       matches_key(c, "data", path);
 }
 
 /* ---- references ---- */
@@ -425,6 +440,16 @@ static void enqueue_from_profile(struct collection *c, const char *pattern)
 	}
 }
 
+static void enqueue_added(struct collection *c, const char *pattern)
+{
+	size_t first = json_array_size(c->queue);
+
+	enqueue_from_profile(c, pattern);
+	for (size_t i = first; i < json_array_size(c->queue); i++)
+		(void)json_array_append(json_object_get(c->added, "paths"),
+					json_array_get(json_array_get(c->queue, i), 0));
+}
+
 void manifest_collect(const struct standby *s, struct manifest *ret)
 {
 	const char *source = unit_get_string(s->unit, UNIT_INTERFACE, "SourcePath");
@@ -432,13 +457,16 @@ void manifest_collect(const struct standby *s, struct manifest *ret)
 		*source ? source : unit_get_string(s->unit, UNIT_INTERFACE, "FragmentPath");
 	json_auto_t *queue = json_array(), *command = unit_list_start_words(s->unit);
 	bool guess = !json_object_get(s->profile, "configuration");
-	struct collection c = {s, ret, queue, 0};
+	json_auto_t *added = json_pack("{s:[]}", "paths");
+	struct collection c = {s, ret, queue, added, 0};
 	const json_t *item;
 
 	*ret = (struct manifest){.files = check_alloc(json_object()),
 				 .packages = check_alloc(json_object())};
 	field_each (item, s->profile, "configuration")
 		enqueue_from_profile(&c, json_string_value(item));
+	field_each (item, s->context, "compared_paths")
+		enqueue_added(&c, json_string_value(item));
 	if (guess)
 		enqueue_namesakes(&c);
 	if (json_array_size(command))

@@ -29,6 +29,7 @@ struct standby {
 	 *   mount_points     of all groups
 	 *   addresses        the floating IPs of the group
 	 *   units            all service units that the cluster manages
+	 *   compared_paths   further files of the service, which an administrator has named
 	 *   clone            the unit runs on all nodes
 	 *   provided         an earlier resource may create what the unit needs (G16a)
 	 */

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The resource type systemd: one unit. */
+#include "include/config_systemd.h"
+
 #include "include/resource_type.h"
 #include "lib/config/resource/nfs.h"
 
@@ -10,6 +12,7 @@
 
 struct unit_priv {
 	char *unit; /* the unit's name, such as "nginx.service" */
+	char **compared_paths;
 };
 
 static int parse_directory(const struct config_slot *slot, const char *text,
@@ -33,6 +36,8 @@ static const struct config_type config_type_directories = {
 static const struct config_key keys[] = {
 	{KEY("unit", unit), PRIV_AT(unit_priv, unit), .required = true,
 	 .help = "name of the unit, such as nginx.service"},
+	{KEY("compared_paths", directories), PRIV_AT(unit_priv, compared_paths),
+	 .live = true, .min = 1, .max = 32},
 	RESOURCE_ISOLATE,
 	{KEY("best_effort_isolation", bool), AT(resource_config, best_effort_isolation),
 	 .default_value = "false"},
@@ -52,6 +57,13 @@ static const struct config_key keys[] = {
 static const char *get_unit(const struct resource_config *r)
 {
 	return ((const struct unit_priv *)r->priv)->unit;
+}
+
+char *const *systemd_get_compared_paths(const struct resource_config *r)
+{
+	if (r->type != &resource_systemd)
+		return NULL;
+	return ((const struct unit_priv *)r->priv)->compared_paths;
 }
 
 static bool is_service_unit(const char *unit)
