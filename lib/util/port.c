@@ -10,7 +10,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#define TCP_LISTENING 0x0a
+#define TCP_LISTENING	0x0a
+#define UDP_UNCONNECTED 0x07
 
 /* ---- sockets ---- */
 
@@ -104,6 +105,44 @@ static int find_bound_socket(const char *path, const struct sockaddr_storage *ad
 	}
 	(void)fclose(file);
 	return r;
+}
+
+static struct sockaddr_storage get_bound_address(const struct socket_entry *entry)
+{
+	struct sockaddr_storage address = {.ss_family = AF_INET};
+
+	if (entry->n == 1 || IN6_IS_ADDR_V4MAPPED(entry->address)) {
+		((struct sockaddr_in *)&address)->sin_addr.s_addr = entry->address[entry->n - 1];
+	} else {
+		address.ss_family = AF_INET6;
+		memcpy(&((struct sockaddr_in6 *)&address)->sin6_addr, entry->address,
+		       sizeof entry->address);
+	}
+	return address;
+}
+
+void port_for_each_listener(void (*fn)(const struct port_socket *, void *), void *userdata)
+{
+	static const char *const tables[] = {"/proc/net/tcp", "/proc/net/tcp6", "/proc/net/udp",
+					     "/proc/net/udp6"};
+
+	for (size_t i = 0; i < sizeof tables / sizeof *tables; i++) {
+		FILE *file = fopen(tables[i], "re");
+		bool udp = strstr(tables[i], "udp");
+		char line[512];
+
+		if (!file)
+			continue;
+		while (fgets(line, sizeof line, file)) {
+			const struct socket_entry entry = parse_socket_entry(line);
+
+			if (entry.n && entry.state == (udp ? UDP_UNCONNECTED : TCP_LISTENING))
+				fn(&(struct port_socket){get_bound_address(&entry),
+							 (uint16_t)entry.port, udp, entry.inode},
+				   userdata);
+		}
+		(void)fclose(file);
+	}
 }
 
 /* ---- processes ---- */

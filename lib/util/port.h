@@ -11,6 +11,16 @@
 #include <sys/socket.h>
 #include <sys/types.h>
 
+struct port_socket {
+	struct sockaddr_storage address; /* without the port; an IPv4-mapped one is given as IPv4 */
+	uint16_t port;
+	bool udp;
+	unsigned long inode;
+};
+
+/* Calls `fn` for each listening TCP socket and each unconnected UDP socket. */
+void port_for_each_listener(void (*fn)(const struct port_socket *, void *), void *userdata);
+
 struct port_holder {
 	uid_t uid;
 	/* The PID of the process, or 0 if unknown. Finding it requires full root privileges. */

@@ -7,16 +7,15 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
+static void check_path(const char *path, bool, void *original)
+{
+	assert(*path == '/' && strstr(original, path));
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	_cleanup_free_ char *text = strndup((const char *)data, size);
-	json_auto_t *paths = manifest_find_references(text);
-	const char *path;
-	json_t *included;
+	_cleanup_free_ char *text = strndup((const char *)data, size), *original = strdup(text);
 
-	json_object_foreach (paths, path, included) {
-		assert(*path == '/' && json_is_boolean(included));
-		assert(memmem(data, size, path, strlen(path)));
-	}
+	manifest_find_references(text, check_path, original);
 	return 0;
 }

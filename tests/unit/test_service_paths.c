@@ -116,24 +116,40 @@ TEST(disks_of_the_cluster_are_not_entered, setup, root_scratch_remove)
 
 /* ---- reading on the owner ---- */
 
-static json_t *read_entry(const char *name)
+static struct entry read_entry(const char *name)
 {
 	_cleanup_(place_close) struct place p = {.directory = -1};
 
 	assert_int_equal(place_open(mounts, in_scratch(name), &p), 0);
-	return place_read_entry(&p, NULL, NULL);
+	return entry_read(&p, NULL);
 }
 
 TEST(entry_describes_a_link_and_not_its_target, setup, root_scratch_remove)
 {
-	json_auto_t *link = read_entry("home/key"), *program = NULL;
+	const struct entry link = read_entry("home/key");
 
-	assert_string_equal(field_get_string(link, "type"), "link");
-	assert_string_equal(field_get_string(link, "content"), "../private/key");
+	assert_int_equal(link.type, ENTRY_LINK);
+	assert_string_equal(link.content, "../private/key");
 	shell_in_scratch("mkfifo home/fifo; touch home/program; chmod 6755 home/program");
-	assert_null(read_entry("home/fifo"));
-	program = read_entry("home/program");
-	assert_int_equal(field_get_int(program, "mode"), 0755);
+	assert_int_equal(read_entry("home/fifo").type, ENTRY_ABSENT);
+	assert_int_equal(read_entry("home/program").mode, 0755);
+}
+
+/* Nodes of other versions send this form, and the IDs of accepted findings are derived from it. */
+TEST(files_keep_their_form_on_the_wire)
+{
+	json_auto_t *sent =
+		parse_json("{'/a': {'type': 'file', 'mode': 420, 'user': 'root', 'group': 801, "
+			   "'content': '1', 'listing': {'argument': true, 'referenced': true, "
+			   "'ancestor': false, 'guessed': true, 'mount': '/a'}}, '/b': null, "
+			   "'/c': {'type': 'link', 'mode': 511, 'user': 801, 'group': 'root', "
+			   "'content': 'a'}}");
+	_cleanup_(file_list_free) struct file_list list = {0};
+	json_auto_t *again = NULL;
+
+	file_list_add_json(&list, sent);
+	again = file_list_to_json(&list);
+	assert_string_equal(format_json(again), format_json(sent));
 }
 
 static json_t *send_file(const json_t *input)
@@ -189,10 +205,15 @@ FAKE(json_t *, owner_run_step)(const struct standby *, const char *, json_t *inp
 
 static json_t *apply_changes(const json_t *changes)
 {
-	json_auto_t *context = json_pack("{s:s}", "state_directory", in_scratch("state"));
-	const struct standby s = {.unit = "app.service", .context = context, .mounts = mounts};
+	const struct standby s = {
+		.unit = "app.service", .state_directory = in_scratch("state"), .mounts = mounts};
+	_cleanup_(file_list_free) struct file_list wanted = {0};
+	json_auto_t *files = json_deep_copy(changes);
+	char backup[PATH_MAX];
 
-	return json_pack("{s:o}", "backup", sync_apply(&s, changes));
+	file_list_add_json(&wanted, files);
+	sync_apply(&s, &wanted, backup);
+	return json_object();
 }
 
 /* Returns the owner's entry for a name of the account "nobody". */
@@ -209,8 +230,7 @@ static json_t *make_entry(const char *type, int mode)
 /* Takes ownership of `wanted`, which is NULL for a removal. Returns the failure, or "". */
 static const char *sync_path(const char *name, json_t *wanted)
 {
-	json_auto_t *changes =
-		json_pack("[{s:s, s:o*}]", "path", in_scratch(name), "wanted", wanted);
+	json_auto_t *changes = json_pack("{s:o?}", in_scratch(name), wanted);
 	json_auto_t *reply = run_step_in_child(apply_changes, changes);
 
 	assert_non_null(reply);
@@ -258,9 +278,8 @@ TEST(copy_inherits_no_acl, setup, root_scratch_remove)
 TEST(nothing_is_copied_into_a_directory_that_cannot_be_restricted, setup, root_scratch_remove)
 {
 	json_auto_t *changes =
-		json_pack("[{s:s, s:o}, {s:s, s:o}]", "path", in_scratch("home/roots"), "wanted",
-			  make_entry("directory", 0700), "path", in_scratch("home/roots/key"),
-			  "wanted", make_entry("file", 0644));
+		json_pack("{s:o, s:o}", in_scratch("home/roots"), make_entry("directory", 0700),
+			  in_scratch("home/roots/key"), make_entry("file", 0644));
 	json_auto_t *reply = NULL;
 
 	shell_in_scratch("mkdir -m 755 home/roots; touch home/roots/file");
@@ -373,20 +392,20 @@ TEST(file_that_is_exchanged_before_it_is_opened_is_not_read, setup, root_scratch
 					       "rm name; mkfifo name"};
 
 	EACH (command, commands) {
-		json_auto_t *entry = NULL;
+		struct entry entry;
 
 		shell_in_scratch("rm -f home/name; touch home/name");
 		after_stat = *command;
 		entry = read_entry("home/name");
 		after_stat = NULL;
-		assert_null(entry);
+		assert_int_equal(entry.type, ENTRY_ABSENT);
 	}
 }
 
 TEST(backup_does_not_follow_a_link_that_it_has_saved, setup, root_scratch_remove)
 {
-	json_auto_t *changes = json_pack("[{s:s}, {s:s}]", "path", in_scratch("home/name"), "path",
-					 in_scratch("home/name/sub/file"));
+	json_auto_t *changes =
+		json_pack("{s:n, s:n}", in_scratch("home/name"), in_scratch("home/name/sub/file"));
 	json_auto_t *reply = NULL;
 
 	shell_in_scratch("ln -s $PWD/private home/name; chown -h nobody home/name");
@@ -521,7 +540,7 @@ static bool is_configuration_tested(void)
 
 	transient_units = 0;
 	manifest_collect(&s, &manifest);
-	json_decref(rehearse_start(&s, &manifest));
+	free(rehearse_start(&s, &manifest));
 	return transient_units >= 2; /* The first unit only tries the unit's settings. */
 }
 
@@ -578,7 +597,7 @@ TEST(account_cannot_add_files_of_root_to_the_configuration, setup, root_scratch_
 
 		shell_in_scratch("rm -rf etc/app; mkdir etc/app; cd etc/app; %s", row->change);
 		manifest_collect(&s, &manifest);
-		if (!!json_object_get(manifest.files, in_scratch("private/key")) != row->listed)
+		if (!!file_list_find(&manifest.files, in_scratch("private/key")) != row->listed)
 			fail_msg("after %s", row->change);
 	}
 }
@@ -598,7 +617,7 @@ TEST(files_that_the_command_names_are_compared_but_not_copied_unasked, setup, ro
 	shell_in_scratch("echo include /srv/test/private/key >etc/script; ln -s script etc/link");
 	EACH (word, words) {
 		_cleanup_(manifest_free) struct manifest manifest = {0};
-		const json_t *script;
+		const struct file *script;
 
 		unit_command =
 			format_text("['/bin/sh', '%s', '/srv/test/private', '/srv/test/home/key', "
@@ -606,10 +625,10 @@ TEST(files_that_the_command_names_are_compared_but_not_copied_unasked, setup, ro
 				    *word);
 		manifest_collect(&s, &manifest);
 		unit_command = "[]";
-		script = json_object_get(manifest.files, in_scratch("etc/script"));
-		if (!field_get_bool(field_get_object(script, "listing"), "guessed"))
+		script = file_list_find(&manifest.files, in_scratch("etc/script"));
+		if (!script || !script->guessed)
 			fail_msg("with %s", *word);
-		assert_null(json_object_get(manifest.files, in_scratch("private/key")));
+		assert_null(file_list_find(&manifest.files, in_scratch("private/key")));
 	}
 }
 
@@ -622,8 +641,8 @@ TEST(manifest_has_every_directory_above_its_files, setup, root_scratch_remove)
 
 	shell_in_scratch("mkdir etc/app; touch etc/app/a");
 	manifest_collect(&s, &manifest);
-	assert_non_null(json_object_get(manifest.files, in_scratch("etc")));
-	assert_non_null(json_object_get(manifest.files, "/srv"));
+	assert_non_null(file_list_find(&manifest.files, in_scratch("etc")));
+	assert_non_null(file_list_find(&manifest.files, "/srv"));
 }
 
 /* ---- local profiles, whose commands root runs ---- */

@@ -102,31 +102,29 @@ FAKE(int, usleep)(useconds_t)
 	return 0;
 }
 
-FAKE(json_t *, rehearse_start)(const struct standby *, const struct manifest *)
+FAKE(struct finding *, rehearse_start)(const struct standby *, const struct manifest *)
 {
 	return NULL;
 }
 
 FAKE(void, manifest_collect)(const struct standby *, struct manifest *ret)
 {
-	*ret = (struct manifest){.files =
-					 json_pack("{s:{s:s}}", in_scratch("conf"), "type", "file"),
-				 .packages = json_object(),
-				 .truncated = node.too_many_files};
-	if (node.mount)
-		(void)json_object_set_new(json_object_get(ret->files, in_scratch("conf")),
-					  "listing", json_pack("{s:s}", "mount", node.mount));
+	struct file *file;
+
+	*ret = (struct manifest){.packages = json_object(), .truncated = node.too_many_files};
+	file = file_list_add(&ret->files, in_scratch("conf"));
+	file->entry.type = ENTRY_FILE;
+	file->listed = node.mount;
+	(void)snprintf(file->mount, sizeof file->mount, "%s", node.mount ?: "");
 }
 
-FAKE(json_t *, sync_apply)(const struct standby *, const json_t *changes)
+FAKE(void, sync_apply)
+(const struct standby *, const struct file_list *wanted, char ret[static PATH_MAX])
 {
-	for (size_t i = 0; i < json_array_size(changes); i++) {
-		const json_t *change = json_array_get(changes, i);
-
-		log_action("%s %s", field_get_string(change, "action"),
-			   basename(field_get_string(change, "path")));
-	}
-	return json_string("backup");
+	for (size_t i = 0; i < wanted->n; i++)
+		log_action("%s %s", wanted->files[i]->entry.type == ENTRY_ABSENT ? "remove" : "add",
+			   basename(wanted->files[i]->path));
+	*ret = '\0';
 }
 
 FAKE(int, varlink_client_connect_host)

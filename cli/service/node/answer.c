@@ -5,11 +5,11 @@
 #include "lib/util/address.h"
 #include "lib/util/clock.h"
 #include "lib/util/dialog.h"
+#include "lib/util/port.h"
 #include "lib/util/program.h"
 
 #include <errno.h>
 #include <glob.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 #include <string.h>
 
@@ -34,6 +34,8 @@ struct search {
 	struct sockaddr_storage fip; /* unset if the service has no floating IP */
 	struct listener listeners[LISTENERS_MAX];
 	size_t n;
+	unsigned long *inodes; /* of the service's sockets, while they are being listed */
+	size_t n_inodes;
 	bool reachable, fatal;
 	char error[200];
 };
@@ -87,72 +89,35 @@ static bool answers_from_other_address(const struct listener *l, const struct di
 
 /* ---- listening sockets ---- */
 
-static void append_pid(pid_t pid, void *pids)
+static void add_socket_inodes(pid_t pid, void *search)
 {
-	(void)json_array_append_new(pids, json_integer(pid));
+	_cleanup_(globfree) glob_t links = {0};
+	struct search *s = search;
+	char pattern[32];
+
+	(void)snprintf(pattern, sizeof pattern, "/proc/%d/fd/*", (int)pid);
+	(void)glob(pattern, GLOB_NOSORT, NULL, &links);
+	s->inodes = check_alloc(
+		reallocarray(s->inodes, s->n_inodes + links.gl_pathc + 1, sizeof *s->inodes));
+	for (size_t i = 0; i < links.gl_pathc; i++) {
+		char target[40] = "";
+
+		if (readlink(links.gl_pathv[i], target, sizeof target - 1) > 0 &&
+		    strncmp(target, "socket:[", strlen("socket:[")) == 0)
+			s->inodes[s->n_inodes++] = strtoul(strchr(target, '[') + 1, NULL, 10);
+	}
 }
 
 /* Docker's containers are outside the unit's cgroup, and may use the node's network. */
-static json_t *list_processes(const char *unit, const json_t *containers)
+static void add_container_inodes(struct search *s, pid_t pid)
 {
-	json_t *pids = unit_list_processes(unit), *container;
-	size_t i;
+	_cleanup_close_ int cgroup = -1;
+	char path[PATH_MAX];
 
-	json_array_foreach (containers, i, container) {
-		pid_t pid = (pid_t)field_get_int(container, "pid");
-		char path[PATH_MAX];
-		_cleanup_close_ int cgroup = pid > 0 && cgroup_get_process_path(pid, path)
-						     ? cgroup_open_by_path(path)
-						     : -1;
-
-		if (cgroup >= 0)
-			cgroup_for_each_process(cgroup, ".", append_pid, pids);
-	}
-	return pids;
-}
-
-static json_t *list_socket_inodes(const char *unit, const json_t *containers)
-{
-	json_auto_t *pids = list_processes(unit, containers);
-	json_t *inodes = check_alloc(json_object()), *pid;
-	size_t i;
-
-	json_array_foreach (pids, i, pid) {
-		_cleanup_(globfree) glob_t links = {0};
-		char pattern[48], inode[24];
-
-		(void)snprintf(pattern, sizeof pattern, "/proc/%d/fd/*",
-			       (int)json_integer_value(pid));
-		(void)glob(pattern, GLOB_NOSORT, NULL, &links);
-		for (size_t k = 0; k < links.gl_pathc; k++) {
-			char target[40] = "";
-
-			if (readlink(links.gl_pathv[k], target, sizeof target - 1) > 0 &&
-			    sscanf(target, "socket:[%23[0-9]", inode) == 1)
-				(void)json_object_set_new(inodes, inode, json_true());
-		}
-	}
-	return inodes;
-}
-
-/* /proc/net prints an address as 32-bit words in host byte order. */
-static void parse_bound_address(const char *hex, struct sockaddr_storage *ret)
-{
-	uint32_t words[4] = {0};
-
-	for (size_t i = 0; i < strlen(hex) / 8; i++) {
-		char digits[9] = "";
-
-		memcpy(digits, hex + 8 * i, 8);
-		words[i] = (uint32_t)strtoul(digits, NULL, 16);
-	}
-	if (strlen(hex) == 8 || IN6_IS_ADDR_V4MAPPED(words)) {
-		ret->ss_family = AF_INET;
-		((struct sockaddr_in *)ret)->sin_addr.s_addr = words[strlen(hex) / 8 - 1];
-	} else {
-		ret->ss_family = AF_INET6;
-		memcpy(&((struct sockaddr_in6 *)ret)->sin6_addr, words, sizeof words);
-	}
+	if (pid > 0 && cgroup_get_process_path(pid, path))
+		cgroup = cgroup_open_by_path(path);
+	if (cgroup >= 0)
+		cgroup_for_each_process(cgroup, ".", add_socket_inodes, s);
 }
 
 /* /proc does not show whether a socket on "::" also accepts IPv4. */
@@ -177,11 +142,10 @@ static void choose_target(const struct search *s, struct listener *l)
 	if (l->serves_fip)
 		return;
 	l->target.ss_family = AF_UNSPEC;
-	if ((any4 || any6 || strncmp(text, "127.", 4) == 0 || strcmp(text, "::1") == 0) &&
-	    address_parse(any4	 ? "127.0.0.1"
-			  : any6 ? "::1"
-				 : text,
-			  &l->target) >= 0)
+	if (any4 || any6)
+		(void)snprintf(text, sizeof text, any4 ? "127.0.0.1" : "::1");
+	if ((strncmp(text, "127.", 4) == 0 || strcmp(text, "::1") == 0) &&
+	    address_parse(text, &l->target) >= 0)
 		address_set_port(&l->target, l->port);
 }
 
@@ -220,26 +184,17 @@ static void add_published_ports(struct search *s, const json_t *container)
 	}
 }
 
-static void read_listeners(struct search *s, const char *table, const json_t *inodes)
+static void add_socket(const struct port_socket *socket, void *search)
 {
-	FILE *file = fopen(table, "re");
-	char line[256], hex[33], port[5], state[3], inode[24];
+	struct search *s = search;
 
-	while (file && s->n < LISTENERS_MAX && fgets(line, sizeof line, file)) {
-		struct listener l = {.udp = strstr(table, "udp")};
-
-		if (sscanf(line, "%*s %32[0-9A-F]:%4[0-9A-F] %*s %2s %*s %*s %*s %*s %*s %23s", hex,
-			   port, state, inode) != 4 ||
-		    strlen(hex) < 8 || !json_object_get(inodes, inode) ||
-		    strtoul(state, NULL, 16) != (l.udp ? TCP_CLOSE : TCP_LISTEN))
-			continue;
-		l.port = (uint16_t)strtoul(port, NULL, 16);
-		parse_bound_address(hex, &l.bound);
-		if (!l.udp || l.port < EPHEMERAL_PORT_MIN)
-			add_listener(s, l);
-	}
-	if (file)
-		(void)fclose(file);
+	if (socket->udp && socket->port >= EPHEMERAL_PORT_MIN)
+		return;
+	for (size_t i = 0; i < s->n_inodes; i++)
+		if (s->inodes[i] == socket->inode)
+			add_listener(s, (struct listener){.bound = socket->address,
+							  .port = socket->port,
+							  .udp = socket->udp});
 }
 
 static int compare_listeners(const void *a, const void *b)
@@ -332,24 +287,16 @@ static json_t *try_known_check(struct search *s, const json_t *keys)
 	return check;
 }
 
-/* Replaces the argument %I as systemd does, so that each instance of a template checks itself. */
-static void insert_instance(json_t *command, const char *unit)
-{
-	json_t *word;
-	size_t i;
-
-	json_array_foreach (command, i, word) {
-		(void)json_array_set_new(command, i,
-					 unit_insert_instance(unit, json_string_value(word)));
-	}
-}
-
 static json_t *try_command(struct search *s, const char *unit, const json_t *keys)
 {
 	json_auto_t *check = check_alloc(json_deep_copy(keys));
 	_cleanup_free_ char *output = NULL;
+	const json_t *word;
 
-	insert_instance(json_object_get(check, "command"), unit);
+	/* With %I replaced as in systemd, each instance of a template checks itself. */
+	field_each (word, keys, "command")
+		(void)json_array_set_new(json_object_get(check, "command"), word_i,
+					 unit_insert_instance(unit, json_string_value(word)));
 	(void)json_object_set_new(check, "type", json_string("script"));
 	if (application_run(field_get_array(check, "command"),
 			    json_string_value(json_object_get(check, "user")), TRIAL_TIMEOUT_US,
@@ -395,14 +342,23 @@ static json_t *guess_check(struct search *s)
 		const char *protocol = l->target.ss_family ? guess_protocol(l) : NULL;
 		json_auto_t *keys = json_pack("{s:s?}", "protocol", protocol);
 
-		check = protocol ? try_check(s, l, keys) : NULL;
-		if (protocol && !check && l->udp && s->fatal)
+		if (!protocol)
+			continue;
+		check = try_check(s, l, keys);
+		if (!check && l->udp && s->fatal)
 			return NULL;
 	}
 	/* A server need not answer a protocol that was only guessed. */
 	s->fatal = false;
 	s->error[0] = '\0';
 	return check;
+}
+
+static json_t *try_any_check(struct search *s, const char *unit, const json_t *keys)
+{
+	if (json_object_get(keys, "command"))
+		return try_command(s, unit, keys);
+	return keys ? try_known_check(s, keys) : guess_check(s);
 }
 
 static bool is_unit_busy(const char *unit)
@@ -430,13 +386,14 @@ static json_t *try_container_check(const char *unit)
 
 static void find_listeners(struct search *s, const char *unit)
 {
-	static const char *const tables[] = {"/proc/net/tcp", "/proc/net/tcp6", "/proc/net/udp",
-					     "/proc/net/udp6"};
-	json_auto_t *containers = container_list(unit);
-	json_auto_t *inodes = list_socket_inodes(unit, containers);
+	json_auto_t *containers = container_list(unit), *pids = unit_list_processes(unit);
 
-	for (size_t i = 0; i < sizeof tables / sizeof *tables; i++)
-		read_listeners(s, tables[i], inodes);
+	for (size_t i = 0; i < json_array_size(pids); i++)
+		add_socket_inodes((pid_t)json_integer_value(json_array_get(pids, i)), s);
+	for (size_t i = 0; i < json_array_size(containers); i++)
+		add_container_inodes(s, (pid_t)field_get_int(json_array_get(containers, i), "pid"));
+	port_for_each_listener(add_socket, s);
+	free(TAKE_PTR(s->inodes));
 	for (size_t i = 0; i < json_array_size(containers); i++)
 		add_published_ports(s, json_array_get(containers, i));
 	qsort(s->listeners, s->n, sizeof *s->listeners, compare_listeners);
@@ -461,9 +418,7 @@ json_t *application_find_check(const char *unit, const json_t *profile, const js
 		s.fip.ss_family = AF_UNSPEC;
 	find_listeners(&s, unit);
 	if (!field_get_bool(input, "no_trial"))
-		check = json_object_get(keys, "command") ? try_command(&s, unit, keys)
-			: keys				 ? try_known_check(&s, keys)
-							 : guess_check(&s);
+		check = try_any_check(&s, unit, keys);
 	return json_pack("{s:o, s:b, s:o*, s:o*, s:o, s:b, s:b, s:I}", "listeners",
 			 describe_listeners(&s), "reachable", s.reachable, "check", check, "alive",
 			 try_container_check(unit), "error",

@@ -1,10 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Finds the containers of a unit that calls Docker, Podman or Compose. */
 #include "lib/resource/guest.h"
-#include "cli/service/node/application.h"
-#include "lib/util/time.h"
+#include "cli/service/node/standby.h"
 
-#include <limits.h>
 #include <string.h>
 
 #define ENGINE_TIMEOUT_US (20 * USEC_PER_SEC)
@@ -78,14 +76,6 @@ static const char *get_option(const struct engine_call *call, const char *name, 
 	return NULL;
 }
 
-static const char *get_working_directory(const char *unit)
-{
-	const char *directory = unit_get_string(unit, SERVICE_INTERFACE, "WorkingDirectory");
-
-	directory += strspn(directory, "!-");
-	return *directory == '/' ? directory : "/";
-}
-
 /* ---- which containers belong to the unit ---- */
 
 /* Returns the directory of the unit's Compose project, which the caller frees, or NULL. */
@@ -93,11 +83,9 @@ static char *resolve_project_directory(const char *unit, const struct engine_cal
 {
 	const char *option = get_option(call, "--project-directory", NULL);
 	const char *file = option ? NULL : get_option(call, "--file", "-f");
-	const char *name = option ?: file ?: "";
-	char full[2 * PATH_MAX];
+	char full[PATH_MAX];
 
-	(void)snprintf(full, sizeof full, "%s/%s", *name == '/' ? "" : get_working_directory(unit),
-		       name);
+	(void)unit_make_full_path(unit, option ?: file ?: "", full);
 	if (file)
 		*basename(full) = '\0';
 	return realpath(full, NULL);
@@ -179,9 +167,9 @@ json_t *container_list(const char *unit)
 {
 	_cleanup_(free_call) struct engine_call call = find_call(unit);
 
-	return !call.engine || is_engine_stopped(&call)
-		       ? check_alloc(json_array())
-		       : ask_engine(unit, &call, ENGINE_TIMEOUT_US);
+	if (!call.engine || is_engine_stopped(&call))
+		return check_alloc(json_array());
+	return ask_engine(unit, &call, ENGINE_TIMEOUT_US);
 }
 
 bool container_is_any_running(const char *unit)

@@ -16,8 +16,8 @@
 #include <sys/stat.h>
 
 #define FILES_MAX	   5000
+#define VISITS_MAX	   ((size_t)4 * FILES_MAX)
 #define BYTES_MAX	   ((size_t)64 << 20)
-#define PATH_LENGTH_MAX	   300
 #define COMMAND_TIMEOUT_US (10 * USEC_PER_SEC)
 /*
  * Prints "NAME VERSION" for the packages that contain the files $1 and $2 or match a further
@@ -50,20 +50,32 @@ enum origin {
 	ANCESTOR,    /* a directory that must exist, and may protect the files below it */
 };
 
+struct visit {
+	char *path;
+	enum origin origin;
+};
+
 struct collection {
 	const struct standby *s;
 	struct manifest *manifest;
-	json_t *queue; /* of [path, origin] */
-	json_t *added; /* the resolved "paths" of the key compared_paths */
-	size_t bytes;  /* read so far */
+	struct visit *queue; /* has room for VISITS_MAX */
+	size_t n_visits;
+	size_t n_added; /* the first visits, which come from the key compared_paths */
+	size_t bytes;	/* read so far */
 };
 
+/* Many lines may name the same path, and must not fill the queue. */
 static void enqueue(struct collection *c, const char *path, enum origin origin)
 {
-	if (json_array_size(c->queue) == (size_t)4 * FILES_MAX)
-		c->manifest->truncated = true;
-	else if (*path == '/')
-		(void)json_array_append_new(c->queue, json_pack("[s, i]", path, origin));
+	json_auto_t *sendable = json_string(path);
+
+	if (*path != '/' || !sendable || c->manifest->truncated)
+		return;
+	for (size_t i = c->n_visits; i-- > 0;)
+		if (c->queue[i].origin == origin && strcmp(c->queue[i].path, path) == 0)
+			return;
+	c->queue[c->n_visits++] = (struct visit){check_alloc(strdup(path)), origin};
+	c->manifest->truncated = c->n_visits == VISITS_MAX;
 }
 
 static void enqueue_matches(struct collection *c, const char *pattern, enum origin origin)
@@ -78,25 +90,23 @@ static void enqueue_matches(struct collection *c, const char *pattern, enum orig
 		enqueue(c, paths.gl_pathv[i], origin);
 }
 
-static bool matches_any(const json_t *object, const char *key, const char *path)
+/* An administrator's word overrides every guess about what is not configuration. */
+static bool is_added(const struct collection *c, const char *path)
 {
-	const json_t *pattern;
-
-	field_each (pattern, object, key)
-		if (fnmatch(json_string_value(pattern), path, FNM_LEADING_DIR) == 0)
+	for (size_t i = 0; i < c->n_added; i++)
+		if (local_path_is_in_any((char *[]){c->queue[i].path, NULL}, path))
 			return true;
 	return false;
 }
 
-/* An administrator's word overrides every guess about what is not configuration. */
-static bool is_added(const struct collection *c, const char *path)
-{
-	return matches_any(c->added, "paths", path);
-}
-
 static bool matches_key(const struct collection *c, const char *key, const char *path)
 {
-	return matches_any(c->s->profile, key, path) && !is_added(c, path);
+	const json_t *pattern;
+
+	field_each (pattern, c->s->profile, key)
+		if (fnmatch(json_string_value(pattern), path, FNM_LEADING_DIR) == 0)
+			return !is_added(c, path);
+	return false;
 }
 
 static bool is_packaged(const char *path)
@@ -134,9 +144,10 @@ static bool is_certificate(const char *path, const char *data)
 }
 
 /* Most formats have comments that begin with # or ;, and spell their includes in this way. */
-json_t *manifest_find_references(char *text)
+void manifest_find_references(char *text,
+			      void (*found)(const char *path, bool included, void *userdata),
+			      void *userdata)
 {
-	json_t *paths = check_alloc(json_object());
 	char *line, *word;
 
 	while ((line = strsep(&text, "\n"))) {
@@ -148,26 +159,19 @@ json_t *manifest_find_references(char *text)
 		line[strcspn(line, "#")] = '\0';
 		while ((word = strsep(&line, " \t\r\"'=<>,;:()!$"))) {
 			includes |= strncasecmp(word, "include", strlen("include")) == 0;
-			if (*word == '/' && word[1] != '/' && !field_get_bool(paths, word))
-				(void)json_object_set_new(paths, word, json_boolean(includes));
+			if (*word == '/' && word[1] != '/')
+				found(word, includes, userdata);
 			includes &= *word != '/';
 		}
 	}
-	return paths;
 }
 
-static void enqueue_references(struct collection *c, char *text)
+static void enqueue_reference(const char *path, bool included, void *collection)
 {
-	json_auto_t *paths = manifest_find_references(text);
-	const char *path;
-	json_t *included;
-
-	json_object_foreach (paths, path, included) {
-		if (json_is_true(included))
-			enqueue_matches(c, path, INCLUDED);
-		else
-			enqueue(c, path, CERTIFICATE);
-	}
+	if (included)
+		enqueue_matches(collection, path, INCLUDED);
+	else
+		enqueue(collection, path, CERTIFICATE);
 }
 
 /* ---- files ---- */
@@ -188,42 +192,29 @@ static void enqueue_children(struct collection *c, const struct place *p, enum o
 		(void)closedir(directory);
 }
 
-/* Returns the target of the link at `p` as an absolute path. */
-static const char *get_target(const struct place *p, const json_t *entry,
-			      char ret[static 2 * PATH_MAX])
-{
-	const char *target = field_get_string(entry, "content");
-
-	(void)snprintf(ret, (size_t)2 * PATH_MAX, "%.*s%s",
-		       *target == '/' ? 0 : (int)(p->name - p->path), p->path, target);
-	return ret;
-}
-
 /* Certificates are often reached through a link, as those of Certbot are. */
 static bool links_to_certificate(const struct collection *c, const struct place *p)
 {
-	_cleanup_(place_close) struct place target = {.directory = -1};
-	_cleanup_free_ char *data = NULL;
-	json_auto_t *entry = NULL;
+	_cleanup_(content_free) struct content content = {0};
 	char real[PATH_MAX];
-	size_t n;
 
-	if (p->writer == ROOT_ONLY && local_path_resolve(c->s->mounts, p->path, real) &&
-	    !is_excluded(c, real) && place_open(c->s->mounts, real, &target) >= 0)
-		entry = place_read_entry(&target, &data, &n);
-	return entry && is_certificate(target.path, data);
+	if (p->writer != ROOT_ONLY || !local_path_resolve(c->s->mounts, p->path, real) ||
+	    is_excluded(c, real))
+		return false;
+	(void)entry_read_path(c->s, real, &content);
+	return is_certificate(real, content.data);
 }
 
 static bool is_wanted(const struct collection *c, const struct place *p, const struct stat *st,
 		      enum origin origin)
 {
-	const json_t *known =
-		field_get_object(json_object_get(c->manifest->files, p->path), "listing");
+	const struct file *known = file_list_find(&c->manifest->files, p->path);
 
+	if (is_excluded(c, p->path))
+		return false;
 	/* A path is visited again only for a stronger reason. */
-	if (is_excluded(c, p->path) ||
-	    (known && !(origin < INCLUDED && field_get_bool(known, "referenced")) &&
-	     !(origin == INCLUDED && field_get_bool(known, "ancestor"))))
+	if (known && !(origin < INCLUDED && known->referenced) &&
+	    !(origin == INCLUDED && known->ancestor))
 		return false;
 	if (S_ISDIR(st->st_mode))
 		return origin != SINGLE && origin != CERTIFICATE && origin != ARGUMENT;
@@ -232,34 +223,38 @@ static bool is_wanted(const struct collection *c, const struct place *p, const s
 	return S_ISLNK(st->st_mode) ? links_to_certificate(c, p) : st->st_size < (1 << 20);
 }
 
-static void follow_entry(struct collection *c, const struct place *p, const json_t *entry,
+static void follow_entry(struct collection *c, const struct place *p, const struct entry *entry,
 			 enum origin origin)
 {
+	const int directory_length = (int)(p->name - p->path);
 	char path[2 * PATH_MAX];
 
-	if (field_equals(entry, "type", "directory") && origin != ANCESTOR)
+	if (entry->type == ENTRY_DIRECTORY && origin != ANCESTOR)
 		enqueue_children(c, p, origin);
-	if (field_equals(entry, "type", "link") && p->writer == ROOT_ONLY &&
-	    field_equals(entry, "user", "root"))
-		enqueue(c, get_target(p, entry, path),
-			origin == CERTIFICATE || origin == ARGUMENT ? origin : INCLUDED);
-	(void)snprintf(path, sizeof path, "%.*s", (int)(p->name - p->path - 1), p->path);
-	if (*path && !json_object_get(c->manifest->files, path))
-		enqueue(c, path, ANCESTOR);
+	if (entry->type == ENTRY_LINK && p->writer == ROOT_ONLY &&
+	    strcmp(entry->user, "root") == 0) {
+		(void)snprintf(path, sizeof path, "%.*s%s",
+			       *entry->content == '/' ? 0 : directory_length, p->path,
+			       entry->content);
+		enqueue(c, path, origin == CERTIFICATE || origin == ARGUMENT ? origin : INCLUDED);
+	}
+	(void)snprintf(path, sizeof path, "%.*s", directory_length - 1, p->path);
+	enqueue(c, path, ANCESTOR);
 }
 
-static json_t *describe_listing(const struct place *p, const struct stat *st, enum origin origin)
+static void describe_listing(const struct place *p, const struct stat *st, enum origin origin,
+			     struct file *file)
 {
-	bool referenced = origin >= INCLUDED;
 	bool is_mount = !S_ISLNK(st->st_mode) && path_is_mount_point(p->path);
-	size_t n = is_mount ? strlen(p->path) : p->mount_length;
 
-	return json_pack("{s:o*, s:b, s:b, s:b, s:o*}", "argument",
-			 origin == ARGUMENT ? json_true() : NULL, "referenced", referenced,
-			 "ancestor", origin == ANCESTOR, "guessed",
-			 referenced && (place_add_writers(p->writer, st) != ROOT_ONLY ||
-					strncmp(p->path, "/etc/", strlen("/etc/")) != 0),
-			 "mount", n ? json_stringn(p->path, n) : NULL);
+	file->listed = true;
+	file->referenced = origin >= INCLUDED;
+	file->ancestor = origin == ANCESTOR;
+	file->argument = origin == ARGUMENT;
+	file->guessed = file->referenced && (place_add_writers(p->writer, st) != ROOT_ONLY ||
+					     strncmp(p->path, "/etc/", strlen("/etc/")) != 0);
+	(void)snprintf(file->mount, sizeof file->mount, "%.*s",
+		       (int)(is_mount ? strlen(p->path) : p->mount_length), p->path);
 }
 
 /*
@@ -275,11 +270,12 @@ static bool open_and_add_writers(struct collection *c, const char *path, enum or
 
 	if (r == -EXDEV || matches_key(c, "not_configuration", p->path))
 		return false;
-	if (origin <= INCLUDED)
-		*writer = r == -ELOOP
-				  ? MANY_WRITERS
-				  : place_add_writers(*writer, &(struct stat){.st_uid = p->writer});
-	if (origin <= INCLUDED && exists && !S_ISCHR(st->st_mode))
+	if (origin > INCLUDED)
+		return exists;
+	*writer = place_add_writers(*writer, &(struct stat){.st_uid = p->writer});
+	if (r == -ELOOP)
+		*writer = MANY_WRITERS;
+	if (exists && !S_ISCHR(st->st_mode))
 		*writer = place_add_writers(*writer, st);
 	return exists;
 }
@@ -287,41 +283,44 @@ static bool open_and_add_writers(struct collection *c, const char *path, enum or
 static void add_path(struct collection *c, const char *path, enum origin origin)
 {
 	_cleanup_(place_close) struct place p = {.directory = -1};
-	_cleanup_free_ char *data = NULL;
-	json_auto_t *entry = NULL;
+	_cleanup_(content_free) struct content content = {0};
+	struct entry entry;
+	struct file *file;
 	struct stat st;
-	size_t n = 0;
 
 	if (!open_and_add_writers(c, path, origin, &p, &st) || !is_wanted(c, &p, &st, origin))
 		return;
-	entry = place_read_entry(&p, &data, &n);
-	c->bytes += n;
-	if (!entry || (origin == CERTIFICATE && data && !is_certificate(p.path, data)))
+	entry = entry_read(&p, &content);
+	c->bytes += content.n;
+	if (entry.type == ENTRY_ABSENT)
 		return;
-	(void)json_object_set_new(entry, "listing", describe_listing(&p, &st, origin));
-	(void)json_object_set(c->manifest->files, p.path, entry);
-	if (json_object_size(c->manifest->files) > FILES_MAX || c->bytes > BYTES_MAX)
+	if (origin == CERTIFICATE && content.data && !is_certificate(p.path, content.data))
+		return;
+	file = file_list_add(&c->manifest->files, p.path);
+	file->entry = entry;
+	describe_listing(&p, &st, origin, file);
+	if (c->manifest->files.n > FILES_MAX || c->bytes > BYTES_MAX)
 		c->manifest->truncated = true;
-	follow_entry(c, &p, entry, origin);
-	if (data && origin <= INCLUDED && place_add_writers(p.writer, &st) == ROOT_ONLY)
-		enqueue_references(c, data);
+	follow_entry(c, &p, &entry, origin);
+	if (content.data && origin <= INCLUDED && place_add_writers(p.writer, &st) == ROOT_ONLY)
+		manifest_find_references(content.data, enqueue_reference, c);
 }
 
 /* ---- the unit and its packages ---- */
 
 /* systemd looks for a program without a path in these directories. */
-static json_t *find_program(const char *name)
+static void find_program(const char *name, char ret[static PATH_MAX])
 {
 	static const char *const directories[] = {"/usr/local/sbin", "/usr/local/bin", "/usr/sbin",
 						  "/usr/bin"};
 
-	for (size_t i = 0; *name != '/' && i < sizeof directories / sizeof *directories; i++) {
-		json_auto_t *path = json_sprintf("%s/%s", directories[i], name);
-
-		if (path && access(json_string_value(path), F_OK) == 0)
-			return json_incref(path);
+	for (size_t i = 0; *name && *name != '/' && i < sizeof directories / sizeof *directories;
+	     i++) {
+		(void)snprintf(ret, PATH_MAX, "%s/%s", directories[i], name);
+		if (access(ret, F_OK) == 0)
+			return;
 	}
-	return json_string(name);
+	(void)snprintf(ret, PATH_MAX, "%s", name);
 }
 
 /* Any other argument may be the service's data, so it is copied only on request. */
@@ -334,25 +333,21 @@ static bool is_configuration_argument(const char *path)
 /* The path may follow an option, as in --script=PATH, or be relative to the working directory. */
 static void enqueue_argument(struct collection *c, const char *word)
 {
-	const char *directory = unit_get_string(c->s->unit, SERVICE_INTERFACE, "WorkingDirectory");
 	const char *equals = strchr(word, '=');
-	char path[2 * PATH_MAX];
+	char path[PATH_MAX];
 
+	if (is_configuration_argument(strchrnul(word, '/')))
+		enqueue(c, strchrnul(word, '/'), SINGLE);
 	if (*word != '/' && equals)
 		word = equals + 1;
 	else if (*word == '-')
 		word = strchrnul(word, '/');
 	if (!*word)
 		return;
-	directory += strspn(directory, "!-");
-	if (*word == '/')
-		(void)snprintf(path, sizeof path, "%s", word);
-	else
-		(void)snprintf(path, sizeof path, "%s/%s", directory, word);
-	enqueue(c, path, ARGUMENT);
+	enqueue(c, unit_make_full_path(c->s->unit, word, path), ARGUMENT);
 }
 
-static void enqueue_unit_files(struct collection *c, const char *file, const json_t *command)
+static void enqueue_unit_files(struct collection *c, const char *file)
 {
 	json_auto_t *drop_ins = unit_get_list(c->s->unit, UNIT_INTERFACE, "DropInPaths");
 	_cleanup_(sd_bus_message_unrefp) sd_bus_message *m =
@@ -368,26 +363,15 @@ static void enqueue_unit_files(struct collection *c, const char *file, const jso
 	}
 	while (m && sd_bus_message_read(m, "(sb)", &path, &optional) > 0)
 		enqueue_matches(c, path, SINGLE);
-	json_array_foreach (command, i, word) {
-		path = strchrnul(json_string_value(word), '/');
-		if (i == 0 || is_configuration_argument(path))
-			enqueue(c, path, SINGLE);
-		if (i > 0)
-			enqueue_argument(c, json_string_value(word));
-	}
 }
 
 /* Compose reads these files in the working directory without being told. */
 static void enqueue_compose_files(struct collection *c)
 {
-	static const char *const names[] = {"*compose*.y*ml", ".env"};
-	const char *directory = unit_get_string(c->s->unit, SERVICE_INTERFACE, "WorkingDirectory");
 	char pattern[PATH_MAX];
 
-	for (size_t i = 0; *directory && i < sizeof names / sizeof *names; i++) {
-		(void)snprintf(pattern, sizeof pattern, "%s/%s", directory, names[i]);
-		enqueue_matches(c, pattern, SINGLE);
-	}
+	enqueue_matches(c, unit_make_full_path(c->s->unit, "*compose*.y*ml", pattern), SINGLE);
+	enqueue_matches(c, unit_make_full_path(c->s->unit, ".env", pattern), SINGLE);
 }
 
 static void add_packages(struct collection *c, const char *file, const char *program, bool guess)
@@ -425,7 +409,7 @@ static void enqueue_namesakes(struct collection *c)
 }
 
 /* A link at the top stands for the directory to which it leads. */
-static void enqueue_from_profile(struct collection *c, const char *pattern)
+static void enqueue_tree(struct collection *c, const char *pattern)
 {
 	_cleanup_(place_close) struct place p = {.directory = -1};
 	json_auto_t *path = unit_insert_instance(c->s->unit, pattern);
@@ -440,51 +424,44 @@ static void enqueue_from_profile(struct collection *c, const char *pattern)
 	}
 }
 
-static void enqueue_added(struct collection *c, const char *pattern)
-{
-	size_t first = json_array_size(c->queue);
-
-	enqueue_from_profile(c, pattern);
-	for (size_t i = first; i < json_array_size(c->queue); i++)
-		(void)json_array_append(json_object_get(c->added, "paths"),
-					json_array_get(json_array_get(c->queue, i), 0));
-}
-
 void manifest_collect(const struct standby *s, struct manifest *ret)
 {
 	const char *source = unit_get_string(s->unit, UNIT_INTERFACE, "SourcePath");
 	const char *file =
 		*source ? source : unit_get_string(s->unit, UNIT_INTERFACE, "FragmentPath");
-	json_auto_t *queue = json_array(), *command = unit_list_start_words(s->unit);
+	_cleanup_free_ struct visit *queue = check_alloc(calloc(VISITS_MAX, sizeof *queue));
+	json_auto_t *command = unit_list_start_words(s->unit);
 	bool guess = !json_object_get(s->profile, "configuration");
-	json_auto_t *added = json_pack("{s:[]}", "paths");
-	struct collection c = {s, ret, queue, added, 0};
+	struct collection c = {.s = s, .manifest = ret, .queue = queue};
+	char program[PATH_MAX];
 	const json_t *item;
 
-	*ret = (struct manifest){.files = check_alloc(json_object()),
-				 .packages = check_alloc(json_object())};
+	*ret = (struct manifest){.packages = check_alloc(json_object())};
+	for (char **path = s->compared_paths; path && *path; path++)
+		enqueue_tree(&c, *path);
+	c.n_added = c.n_visits;
 	field_each (item, s->profile, "configuration")
-		enqueue_from_profile(&c, json_string_value(item));
-	field_each (item, s->context, "compared_paths")
-		enqueue_added(&c, json_string_value(item));
+		enqueue_tree(&c, json_string_value(item));
 	if (guess)
 		enqueue_namesakes(&c);
-	if (json_array_size(command))
-		(void)json_array_set_new(
-			command, 0, find_program(json_string_value(json_array_get(command, 0))));
-	enqueue_unit_files(&c, file, command);
+	enqueue_unit_files(&c, file);
+	find_program(json_string_value(json_array_get(command, 0)) ?: "", program);
+	enqueue(&c, program, SINGLE);
+	for (size_t i = 1; i < json_array_size(command); i++)
+		enqueue_argument(&c, json_string_value(json_array_get(command, i)));
 	if (container_is_engine_unit(s->unit))
 		enqueue_compose_files(&c);
-	add_packages(&c, file, json_string_value(json_array_get(command, 0)) ?: "", guess);
-	for (size_t i = 0; !ret->truncated && (item = json_array_get(queue, i)); i++)
-		add_path(&c, json_string_value(json_array_get(item, 0)),
-			 (enum origin)json_integer_value(json_array_get(item, 1)));
+	add_packages(&c, file, program, guess);
+	for (size_t i = 0; !ret->truncated && i < c.n_visits; i++)
+		add_path(&c, queue[i].path, queue[i].origin);
+	while (c.n_visits)
+		free(queue[--c.n_visits].path);
 	if (ret->truncated)
 		ret->writer = MANY_WRITERS;
 }
 
 void manifest_free(const struct manifest *manifest)
 {
-	json_decref(manifest->files);
+	file_list_free(&manifest->files);
 	json_decref(manifest->packages);
 }

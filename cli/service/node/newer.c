@@ -58,9 +58,8 @@ json_t *newer_read_times(const struct standby *s, const json_t *input)
 
 static const char *get_match_path(const struct standby *s, char ret[static PATH_MAX])
 {
-	(void)snprintf(ret, PATH_MAX, "%s/matched-%s-%s",
-		       field_get_string(s->context, "run_directory"),
-		       s->source ?: field_get_string(s->context, "owner"), s->unit);
+	(void)snprintf(ret, PATH_MAX, "%s/matched-%s-%s", s->run_directory, s->source ?: s->owner,
+		       s->unit);
 	return ret;
 }
 
@@ -101,87 +100,67 @@ struct file_times {
 	json_int_t mtime_us, ctime_us;
 };
 
-enum later_edit { EDIT_UNKNOWN, EDIT_HERE, EDIT_ON_SOURCE };
-
-static enum later_edit compare_times(const json_t *finding, bool is_directory,
-				     struct file_times here, struct file_times there)
+static enum edit compare_times(const struct finding *finding, bool is_directory,
+			       struct file_times here, struct file_times there)
 {
 	/* A directory changes with any entry, so it shows only that a name was not removed. */
-	if (field_equals(finding, "action", "add"))
-		return here.ctime_us < there.ctime_us ? EDIT_ON_SOURCE : EDIT_UNKNOWN;
-	if (field_equals(finding, "action", "remove"))
+	if (finding->action == ACTION_ADD)
+		return here.ctime_us < there.ctime_us ? EDIT_NOT_HERE : EDIT_UNKNOWN;
+	if (finding->action == ACTION_REMOVE)
 		return here.ctime_us > there.ctime_us ? EDIT_HERE : EDIT_UNKNOWN;
 	if (is_directory)
 		return EDIT_UNKNOWN;
-	if (field_get_bool(finding, "same_content"))
-		return here.ctime_us > there.ctime_us ? EDIT_HERE : EDIT_ON_SOURCE;
+	if (finding->same_content)
+		return here.ctime_us > there.ctime_us ? EDIT_HERE : EDIT_NOT_HERE;
 	/* A restored backup and a newly installed package have an old mtime and a new ctime. */
 	if (here.mtime_us > there.mtime_us && here.ctime_us > there.ctime_us)
 		return EDIT_HERE;
 	if (here.mtime_us < there.mtime_us && here.ctime_us < there.ctime_us)
-		return EDIT_ON_SOURCE;
+		return EDIT_NOT_HERE;
 	return EDIT_UNKNOWN;
 }
 
-/* `offset_us` is how far the clock of the source is ahead. */
-static void mark_finding(const struct standby *s, json_t *finding, const json_t *theirs,
+/* `reply` is that of newer_read_times(), and `offset_us` is how far its node's clock is ahead. */
+static void mark_finding(const struct standby *s, struct finding *finding, const json_t *reply,
 			 json_int_t offset_us)
 {
+	const json_t *theirs =
+		field_get_object(field_get_object(reply, "times"), finding->file->path);
 	const struct file_times there = {field_get_int(theirs, "mtime_us") - offset_us,
 					 field_get_int(theirs, "ctime_us") - offset_us};
+	bool only_restricts = finding->exposes && !finding->opens;
 	struct file_times here;
-	enum later_edit edit;
-	bool only_restricts;
 	struct stat st;
 
-	if (!theirs || !read_nearest_status(s, field_get_string(finding, "path"), &st))
+	if (!theirs || !read_nearest_status(s, finding->file->path, &st))
 		return;
 	here = (struct file_times){timespec_to_us(st.st_mtim), timespec_to_us(st.st_ctim)};
-	edit = compare_times(finding, S_ISDIR(st.st_mode), here, there);
-	only_restricts = json_object_get(finding, "exposes") && !field_get_bool(finding, "opens");
-	if (edit != EDIT_UNKNOWN)
-		(void)json_object_set_new(finding, "edited_wall_us",
-					  json_integer(MAX(here.ctime_us, there.ctime_us)));
-	if (edit != EDIT_UNKNOWN || only_restricts || is_unchanged_since_match(s, &st))
-		(void)json_object_set_new(finding, "newer", json_boolean(edit == EDIT_HERE));
+	finding->edit = compare_times(finding, S_ISDIR(st.st_mode), here, there);
+	if (finding->edit != EDIT_UNKNOWN)
+		finding->edited_wall_us = MAX(here.ctime_us, there.ctime_us);
+	else if (only_restricts || is_unchanged_since_match(s, &st))
+		finding->edit = EDIT_NOT_HERE;
 }
 
-static void mark_batch(const struct standby *s, const json_t *batch)
+void newer_mark_findings(const struct standby *s, struct finding *const *findings, size_t n)
 {
-	json_t *paths = check_alloc(json_array()), *finding;
-	json_auto_t *reply = NULL;
-	json_int_t offset_us;
-	size_t i;
+	for (size_t first = 0; first < n; first += PATHS_MAX) {
+		json_auto_t *paths = check_alloc(json_array()), *reply = NULL;
+		const size_t end = MIN(first + PATHS_MAX, n);
+		json_int_t offset_us;
 
-	json_array_foreach (batch, i, finding) {
-		(void)json_array_append(paths, json_object_get(finding, "path"));
-	}
-	reply = owner_run_step(s, "describe-times", json_pack("{s:o}", "paths", paths));
-	offset_us = field_get_int(reply, "now_wall_us") - (json_int_t)clock_wall_us();
-	if (llabs(offset_us) < CLOCK_OFFSET_MIN_US)
-		offset_us = 0;
-	json_array_foreach (batch, i, finding) {
-		mark_finding(s, finding,
-			     json_object_get(field_get_object(reply, "times"),
-					     field_get_string(finding, "path")),
-			     offset_us);
-	}
-}
-
-void newer_mark_findings(const struct standby *s, const json_t *findings)
-{
-	json_auto_t *batch = check_alloc(json_array());
-	json_t *finding;
-	size_t i;
-
-	json_array_foreach (findings, i, finding) {
-		if (json_object_get(finding, "path"))
-			(void)json_array_append(batch, finding);
-		if (json_array_size(batch) < PATHS_MAX)
+		for (size_t i = first; i < end; i++)
+			if (findings[i]->action != ACTION_NONE)
+				(void)json_array_append_new(paths,
+							    json_string(findings[i]->file->path));
+		if (!json_array_size(paths))
 			continue;
-		mark_batch(s, batch);
-		(void)json_array_clear(batch);
+		reply = owner_run_step(s, "describe-times", json_pack("{s:O}", "paths", paths));
+		offset_us = field_get_int(reply, "now_wall_us") - (json_int_t)clock_wall_us();
+		if (llabs(offset_us) < CLOCK_OFFSET_MIN_US)
+			offset_us = 0;
+		for (size_t i = first; i < end; i++)
+			if (findings[i]->action != ACTION_NONE)
+				mark_finding(s, findings[i], reply, offset_us);
 	}
-	if (json_array_size(batch))
-		mark_batch(s, batch);
 }

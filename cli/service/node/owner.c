@@ -48,8 +48,7 @@ static json_t *list_accounts(const struct standby *s)
 	size_t i, known;
 	struct stat st;
 
-	(void)snprintf(path, sizeof path, "%s/accounts-%s",
-		       field_get_string(s->context, "run_directory"), s->unit);
+	(void)snprintf(path, sizeof path, "%s/accounts-%s", s->run_directory, s->unit);
 	accounts = json_load_file(path, 0, NULL) ?: json_object();
 	known = json_object_size(accounts);
 	add_account(accounts, getpwnam(unit_get_string(s->unit, SERVICE_INTERFACE, "User")));
@@ -89,23 +88,26 @@ bool process_get_fingerprint(pid_t pid, char ret[static FINGERPRINT_SIZE])
 	return true;
 }
 
+/* A name that cannot be read is left out, because the standby would remove its own copy. */
 static json_t *read_entries(const struct standby *s, const json_t *input)
 {
-	json_t *entries = json_object();
-	const json_t *path;
+	_cleanup_(file_list_free) struct file_list list = {0};
+	const json_t *name;
 
-	field_each (path, input, "paths") {
+	field_each (name, input, "paths") {
 		_cleanup_(place_close) struct place p = {.directory = -1};
-		int r = place_open(s->mounts, json_string_value(path) ?: "", &p);
-		json_t *entry = r < 0 ? NULL : place_read_entry(&p, NULL, NULL);
+		const char *path = json_string_value(name) ?: "";
+		struct entry entry = {0};
+		int r = place_open(s->mounts, path, &p);
 
+		if (r >= 0)
+			entry = entry_read(&p, NULL);
 		if (r >= 0 && faccessat(p.directory, p.name, F_OK, AT_SYMLINK_NOFOLLOW) < 0)
 			r = -errno;
-		if (entry || r == -ENOENT || r == -ENOTDIR || r == -ELOOP)
-			(void)json_object_set_new(entries, json_string_value(path),
-						  entry ?: json_null());
+		if (entry.type != ENTRY_ABSENT || r == -ENOENT || r == -ENOTDIR || r == -ELOOP)
+			file_list_add(&list, path)->entry = entry;
 	}
-	return json_pack("{s:o}", "files", entries);
+	return json_pack("{s:o}", "files", file_list_to_json(&list));
 }
 
 static json_t *describe_service(const struct standby *s, const struct manifest *manifest)
@@ -125,6 +127,7 @@ json_t *owner_describe(const struct standby *s, const json_t *input)
 {
 	_cleanup_(manifest_free) struct manifest manifest = {0};
 	json_int_t offset = field_get_int(input, "offset"), index = 0;
+	json_auto_t *files = NULL;
 	json_t *reply, *page, *entry;
 	char fingerprint[FINGERPRINT_SIZE];
 	const char *path;
@@ -137,10 +140,11 @@ json_t *owner_describe(const struct standby *s, const json_t *input)
 	manifest_collect(s, &manifest);
 	if (manifest.truncated)
 		step_fail("it has too many files");
-	fingerprint_json(manifest.files, fingerprint);
+	files = file_list_to_json(&manifest.files);
+	fingerprint_json(files, fingerprint);
 	page = json_object();
 	reply = offset ? json_object() : describe_service(s, &manifest);
-	json_object_foreach (manifest.files, path, entry) {
+	json_object_foreach (files, path, entry) {
 		json_auto_t *pair = json_pack("[s, O]", path, entry);
 
 		if (index++ < offset || field_equals(input, "known", fingerprint))
@@ -160,69 +164,68 @@ json_t *owner_describe(const struct standby *s, const json_t *input)
 json_t *owner_run_step(const struct standby *s, const char *step, json_t *input)
 {
 	static struct varlink_client *client;
-	const char *owner = s->source ?: field_get_string(s->context, "owner");
+	const char *owner = s->source ?: s->owner;
 	json_auto_t *parameters =
 		json_pack("{s:s, s:s, s:o}", "unit", s->unit, "step", step, "input", input);
 	json_auto_t *reply = NULL;
 	char errmsg[VARLINK_HOST_ERROR_SIZE];
 
-	if (!*owner ||
-	    (!client && varlink_client_connect_host(field_get_string(s->context, "socket"), owner,
-						    errmsg, &client) < 0) ||
-	    varlink_client_call(client, "UnitStep", json_incref(parameters), CALL_TIMEOUT_US,
+	if (!*owner)
+		return NULL;
+	if (!client && varlink_client_connect_host(s->socket, owner, errmsg, &client) < 0)
+		return NULL;
+	if (varlink_client_call(client, "UnitStep", json_incref(parameters), CALL_TIMEOUT_US,
 				&reply) < 0)
 		return NULL;
 	return json_incref(json_object_get(reply, "output"));
 }
 
-json_t *owner_fetch_description(const struct standby *s, const json_t *files)
+json_t *owner_fetch_description(const struct standby *s, const struct file_list *ours,
+				struct file_list *theirs)
 {
+	json_auto_t *files = file_list_to_json(ours), *description = NULL;
 	char known[FINGERPRINT_SIZE];
-	json_auto_t *description = NULL;
-	json_t *theirs;
-	bool more;
+	const char *fingerprint;
 
 	fingerprint_json(files, known);
 	description = owner_run_step(s, "describe", json_pack("{s:s}", "known", known));
-	if (field_equals(description, "fingerprint", known))
-		(void)json_object_set_new(description, "files", json_deep_copy(files));
-	theirs = json_object_get(description, "files");
-	for (more = field_get_bool(description, "more"); more;) {
+	fingerprint = field_get_string(description, "fingerprint");
+	if (strcmp(fingerprint, known) == 0)
+		file_list_add_json(theirs, files);
+	file_list_add_json(theirs, json_object_get(description, "files"));
+	for (bool more = field_get_bool(description, "more"); more;) {
 		json_auto_t *page = owner_run_step(
-			s, "describe",
-			json_pack("{s:I}", "offset", (json_int_t)json_object_size(theirs)));
+			s, "describe", json_pack("{s:I}", "offset", (json_int_t)theirs->n));
 
 		/* Pages of different manifests would show files as missing. */
 		if (!json_object_size(field_get_object(page, "files")) ||
-		    !field_equals(page, "fingerprint",
-				  field_get_string(description, "fingerprint")))
+		    !field_equals(page, "fingerprint", fingerprint))
 			return NULL;
-		(void)json_object_update(theirs, json_object_get(page, "files"));
+		file_list_add_json(theirs, json_object_get(page, "files"));
 		more = field_get_bool(page, "more");
 	}
 	return json_incref(description);
 }
 
-bool owner_look_up(const struct standby *s, json_t *ours, json_t *theirs)
+bool owner_look_up(const struct standby *s, const struct file_list *ours, struct file_list *theirs)
 {
-	json_auto_t *paths = json_array();
-	size_t left = json_object_size(ours);
-	const char *path;
-	json_t *entry;
+	for (size_t i = 0; i < ours->n;) {
+		json_auto_t *paths = json_array(), *reply = NULL;
 
-	json_object_foreach (ours, path, entry) {
-		json_auto_t *reply = NULL;
+		for (; i < ours->n && json_array_size(paths) < LOOKUPS_MAX; i++) {
+			const struct file *file = ours->files[i];
 
-		/* An empty directory does no harm, and may still hold excluded files. */
-		if (!json_object_get(theirs, path) && !field_equals(entry, "type", "directory") &&
-		    !field_get_bool(field_get_object(entry, "listing"), "referenced"))
-			(void)json_array_append_new(paths, json_string(path));
-		if (json_array_size(paths) < (--left ? LOOKUPS_MAX : 1U))
-			continue;
+			/* An empty directory does no harm, and may still hold excluded files. */
+			if (!file_list_find(theirs, file->path) && !file->referenced &&
+			    file->entry.type != ENTRY_DIRECTORY)
+				(void)json_array_append_new(paths, json_string(file->path));
+		}
+		if (!json_array_size(paths))
+			break;
 		reply = owner_run_step(s, "describe", json_pack("{s:O}", "paths", paths));
-		if (json_object_update(theirs, json_object_get(reply, "files")) < 0)
+		if (!field_get_object(reply, "files"))
 			return false;
-		(void)json_array_clear(paths);
+		file_list_add_json(theirs, json_object_get(reply, "files"));
 	}
 	return true;
 }

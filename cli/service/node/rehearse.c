@@ -21,7 +21,6 @@
 #define TIMEOUT_US	 (20 * USEC_PER_SEC)
 #define POLL_MS		 25
 #define OUTPUT_MAX	 ((uint64_t)4 << 20)
-#define DETAIL_MAX	 600
 #define REQUIREMENTS_MAX 64
 /* From here on, an exit status says which of systemd's preparations has failed. */
 #define EXIT_SYSTEMD_MIN 200
@@ -90,10 +89,13 @@ struct outcome {
 	int status;
 };
 
-static json_t *make_finding(const struct standby *s, const char *problem, const char *detail)
+static struct finding *make_finding(const struct standby *s, const char *problem,
+				    const char *detail)
 {
-	return json_pack("{s:o, s:o}", "text", json_sprintf("%.40s: %s", s->unit, problem),
-			 "detail", status_string_to_json(detail));
+	struct finding *finding = finding_new(FINDING_OBSTACLE, "%.40s: %s", s->unit, problem);
+
+	(void)snprintf(finding->detail, sizeof finding->detail, "%s", detail);
+	return finding;
 }
 
 /* ---- what the unit needs ---- */
@@ -110,7 +112,7 @@ static bool may_create_files(const char *unit)
 }
 
 /* Follows the requirements of units that do not run, and returns the first that cannot start. */
-static json_t *check_requirements(struct rehearsal *r)
+static struct finding *check_requirements(struct rehearsal *r)
 {
 	static const char *const kinds[] = {"Requires", "BindsTo", "Requisite", "Wants"};
 	json_auto_t *units = json_pack("[s]", r->s->unit);
@@ -306,7 +308,7 @@ static void hide_path(sd_bus_message *m, const char *path)
 {
 	char optional[PATH_MAX + 1];
 
-	if (*path != '/')
+	if (!path || *path != '/')
 		return;
 	(void)snprintf(optional, sizeof optional, "-%s", path);
 	(void)sd_bus_message_append(m, "(sv)", "InaccessiblePaths", "as", 1, optional);
@@ -315,10 +317,10 @@ static void hide_path(sd_bus_message *m, const char *path)
 static void restrict_files(const struct rehearsal *r)
 {
 	/* PrivateDevices= keeps the terminals, and a read-only mount does not protect a FIFO. */
-	static const char *const hidden[] = {"/etc/holdfast", "/var/lib/holdfast-rest", "/dev/pts",
-					     "/dev/hugepages", "/run/initctl"};
-	static const char *const own_paths[] = {"key_file", "socket", "run_directory",
-						"state_directory"};
+	const char *const hidden[] = {
+		"/dev/pts",	 "/dev/hugepages",	   "/run/initctl",
+		"/etc/holdfast", "/var/lib/holdfast-rest", r->s->key_file,
+		r->s->socket,	 r->s->run_directory,	   r->s->state_directory};
 	sd_bus_message *m = r->request;
 
 	(void)sd_bus_message_append(m, "(sv)(sv)", "ProtectSystem", "s", "strict", "ProtectHome",
@@ -334,8 +336,6 @@ static void restrict_files(const struct rehearsal *r)
 		hide_path(m, *mount);
 	for (size_t i = 0; i < sizeof hidden / sizeof *hidden; i++)
 		hide_path(m, hidden[i]);
-	for (size_t i = 0; i < sizeof own_paths / sizeof *own_paths; i++)
-		hide_path(m, field_get_string(r->s->context, own_paths[i]));
 	/* /proc/PID/root of another process has the files without these restrictions. */
 	if (r->account != TEST_AS_SERVICE)
 		hide_path(m, "/proc");
@@ -470,15 +470,12 @@ static struct outcome run_transient(struct rehearsal *r, const json_t *command, 
 
 /* ---- the two rehearsals ---- */
 
-static json_t *make_note(const struct standby *s, const char *text)
+static struct finding *make_note(const struct standby *s, const char *text)
 {
-	json_t *note = make_finding(s, text, "");
-
-	(void)json_object_set_new(note, "note", json_true());
-	return note;
+	return finding_new(FINDING_NOTE, "%.40s: %s", s->unit, text);
 }
 
-static json_t *rehearse_settings(struct rehearsal *r)
+static struct finding *rehearse_settings(struct rehearsal *r)
 {
 	/* From "Process Exit Codes" in systemd.exec(5). */
 	static const struct {
@@ -502,10 +499,11 @@ static json_t *rehearse_settings(struct rehearsal *r)
 			return make_finding(r->s, known[i].problem, "");
 	if (strcmp(o.result, "success") == 0 && !o.started)
 		return make_finding(r->s, "one of its conditions is not met", "");
+	if (strcmp(o.result, "success") == 0 && o.status == 0)
+		return NULL;
 	(void)snprintf(problem, sizeof problem, "systemd cannot start it (%s, status %d)", o.result,
 		       o.status);
-	return strcmp(o.result, "success") != 0 || o.status ? make_finding(r->s, problem, "")
-							    : NULL;
+	return make_finding(r->s, problem, "");
 }
 
 static bool has_address(const char *text, const char *address)
@@ -540,12 +538,11 @@ static bool is_excused(const struct rehearsal *r, const char *output)
 {
 	_cleanup_free_ char *copy = check_alloc(strdup(output));
 	char *rest = copy, *word, real[PATH_MAX];
-	const json_t *address;
 
 	if (blames_sandbox(r, output) || (r->provided && strstr(output, strerror(ENOENT))))
 		return true;
-	field_each (address, r->s->context, "addresses")
-		if (has_address(output, json_string_value(address)))
+	for (char **address = r->s->addresses; *address; address++)
+		if (has_address(output, *address))
 			return true;
 	while ((word = strsep(&rest, " \t\n\"'`=<>,;:()[]"))) {
 		if (*word != '/')
@@ -558,7 +555,8 @@ static bool is_excused(const struct rehearsal *r, const char *output)
 	return false;
 }
 
-static json_t *run_test(struct rehearsal *r, const json_t *command, enum test_account account)
+static struct finding *run_test(struct rehearsal *r, const json_t *command,
+				enum test_account account)
 {
 	_cleanup_close_ int output = file_create_memfd("test", "", 0);
 	_cleanup_free_ char *text = NULL;
@@ -580,13 +578,13 @@ static json_t *run_test(struct rehearsal *r, const json_t *command, enum test_ac
 			    text + (n > DETAIL_MAX ? n - DETAIL_MAX : 0));
 }
 
-static json_t *rehearse_test(struct rehearsal *r, const json_t *command, uid_t writer)
+static struct finding *rehearse_test(struct rehearsal *r, const json_t *command, uid_t writer)
 {
 	const char *name = unit_get_string(r->s->unit, SERVICE_INTERFACE, "User");
 	const struct passwd *user = getpwnam(name);
 	bool is_dynamic = unit_get_bool(r->s->unit, "DynamicUser");
 	bool is_root = user ? user->pw_uid == 0 : !*name || strcmp(name, "0") == 0;
-	json_t *finding = NULL;
+	struct finding *finding = NULL;
 
 	if (writer != ROOT_ONLY && (!user || writer != user->pw_uid || is_dynamic))
 		return make_note(r->s, "its configuration is not tested, because another account "
@@ -601,21 +599,21 @@ static json_t *rehearse_test(struct rehearsal *r, const json_t *command, uid_t w
 	return finding ?: run_test(r, command, TEST_AS_NOBODY);
 }
 
-json_t *rehearse_start(const struct standby *s, const struct manifest *manifest)
+struct finding *rehearse_start(const struct standby *s, const struct manifest *manifest)
 {
 	const json_t *test = field_get_array(s->profile, "test");
 	json_auto_t *created = json_array(), *sources = json_array();
-	struct rehearsal r = {.s = s,
-			      .provided = field_get_bool(s->context, "provided"),
-			      .created = created,
-			      .sources = sources};
-	json_t *finding;
+	struct rehearsal r = {
+		.s = s, .provided = s->provided, .created = created, .sources = sources};
+	struct finding *finding;
 
 	/* The check of prerequisites reports a unit that is missing. */
 	if (!is_loaded(s->unit))
 		return NULL;
 	inspect_file_view(&r);
-	finding = check_requirements(&r) ?: rehearse_settings(&r);
+	finding = check_requirements(&r);
+	if (!finding)
+		finding = rehearse_settings(&r);
 	if (finding || !json_array_size(test))
 		return finding;
 	return rehearse_test(&r, test, manifest->writer);

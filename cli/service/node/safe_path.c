@@ -1,14 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Lets root read files in directories that a service's account controls. */
 #include "cli/service/node/standby.h"
-#include "lib/util/file.h"
-#include "lib/util/hex.h"
 #include "lib/util/local_path.h"
 
 #include <errno.h>
 #include <fcntl.h>
-#include <grp.h>
-#include <pwd.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
@@ -50,6 +46,17 @@ static bool is_mount_root(int directory, const char *path)
 
 	return statx(directory, path, AT_EMPTY_PATH | AT_NO_AUTOMOUNT, 0, &st) == 0 &&
 	       st.stx_attributes & STATX_ATTR_MOUNT_ROOT;
+}
+
+const char *unit_make_full_path(const char *unit, const char *path, char ret[static PATH_MAX])
+{
+	const char *directory = unit_get_string(unit, SERVICE_INTERFACE, "WorkingDirectory");
+
+	directory += strspn(directory, "!-");
+	if (*path == '/' || *directory != '/')
+		directory = "";
+	(void)snprintf(ret, PATH_MAX, "%s/%s", directory, path + (*path == '/'));
+	return ret;
 }
 
 bool path_is_mount_point(const char *path)
@@ -138,69 +145,4 @@ int place_open(char *const *mounts, const char *path, struct place *ret)
 	for (int i = 0; r == 1 && i < SYMLINKS_MAX; i++)
 		r = walk(mounts, pending, ret);
 	return r == 1 ? -ELOOP : r;
-}
-
-/* ---- entries ---- */
-
-void fingerprint_data(const void *data, size_t n, char ret[static FINGERPRINT_SIZE])
-{
-	uint8_t digest[DIGEST_BYTES];
-
-	digest_sha256(data, n, digest);
-	hex_encode(digest, DIGEST_BYTES / 2, ret);
-}
-
-void fingerprint_json(const json_t *value, char ret[static FINGERPRINT_SIZE])
-{
-	_cleanup_free_ char *text = json_dumps(value, JSON_SORT_KEYS | JSON_ENCODE_ANY);
-
-	fingerprint_data(text ?: "", strlen(text ?: ""), ret);
-}
-
-/* Nodes may number the same account differently, so an entry has its name. */
-static json_t *make_entry(const struct stat *st, const char *content)
-{
-	const struct passwd *user = getpwuid(st->st_uid);
-	const struct group *group = getgrgid(st->st_gid);
-	/* A copy of another account's file must not gain the set-user-ID bit. */
-	mode_t mode = st->st_mode & (S_ISDIR(st->st_mode) ? ALLPERMS : ACCESSPERMS);
-
-	return json_pack("{s:s, s:i, s:o, s:o, s:s}", "type",
-			 S_ISDIR(st->st_mode)	? "directory"
-			 : S_ISLNK(st->st_mode) ? "link"
-						: "file",
-			 "mode", (int)mode, "user",
-			 user ? json_string(user->pw_name) : json_integer(st->st_uid), "group",
-			 group ? json_string(group->gr_name) : json_integer(st->st_gid), "content",
-			 content);
-}
-
-json_t *place_read_entry(const struct place *place, char **ret_data, size_t *ret_n)
-{
-	_cleanup_close_ int fd = -1;
-	_cleanup_free_ char *data = NULL;
-	char content[PATH_MAX] = "";
-	struct stat st;
-	size_t n;
-
-	if (fstatat(place->directory, place->name, &st, AT_SYMLINK_NOFOLLOW) < 0)
-		return NULL;
-	if (S_ISLNK(st.st_mode) &&
-	    readlinkat(place->directory, place->name, content, sizeof content - 1) < 0)
-		return NULL;
-	if (!S_ISREG(st.st_mode))
-		return S_ISDIR(st.st_mode) || S_ISLNK(st.st_mode) ? make_entry(&st, content) : NULL;
-	fd = openat(place->directory, place->name,
-		    O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
-	if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode) ||
-	    file_read_all(fd, CONTENT_MAX, &data, &n) < 0)
-		return NULL;
-	fingerprint_data(data, n, content);
-	if (n == CONTENT_MAX)
-		(void)snprintf(strchr(content, '\0'), 32, "+%jd", (intmax_t)st.st_size);
-	if (ret_data) {
-		*ret_data = TAKE_PTR(data);
-		*ret_n = n;
-	}
-	return make_entry(&st, content);
 }

@@ -1,12 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/*
- * The steps that check a standby (G16c). A finding is {"kind", "text", "id", "accepted"}, where
- * "kind" is "obstacle", "difference" or "note". The finding about a file also has "path" and
- * "action"; "same_content" if only its owner or mode differs; and "opens" if a copy would open a
- * directory to more accounts. "exposes" names a directory that admits more accounts than the
- * owner's. "id" stands for the finding with the states of both nodes, in either order, so an
- * acceptance outlasts a move but not a further change. An "acceptance_id" takes its place for that.
- */
+/* The steps that check a standby (G16c). */
 #include "cli/service/node/standby.h"
 #include "include/config_mounts.h"
 #include "include/event.h"
@@ -29,16 +22,18 @@
 
 struct report {
 	const struct standby *s;
-	json_t *findings, *accepted;
-	bool compared; /* the owner has answered */
+	struct file_list theirs;
+	struct finding **findings;
+	size_t n;
+	json_t *accepted; /* the IDs */
+	bool compared;	  /* the owner has answered */
 };
 
-/* ---- accepted findings ---- */
+/* ---- findings ---- */
 
 static const char *get_accepted_path(const struct standby *s, char ret[static PATH_MAX])
 {
-	(void)snprintf(ret, PATH_MAX, "%s/accepted-%s",
-		       field_get_string(s->context, "state_directory"), s->unit);
+	(void)snprintf(ret, PATH_MAX, "%s/accepted-%s", s->state_directory, s->unit);
 	return ret;
 }
 
@@ -71,58 +66,80 @@ static json_t *accept_findings(const struct standby *s, const json_t *input)
 	return json_pack("{s:b}", "standby_changed", true);
 }
 
-/* Takes ownership of `finding`. `subject` says what was compared, without naming a node. */
-static void add_finding(struct report *r, json_t *finding, const char *subject, const json_t *ours,
-			const json_t *theirs)
+struct finding *finding_new(enum finding_kind kind, const char *format, ...)
 {
-	char states[2][FINGERPRINT_SIZE], id[FINGERPRINT_SIZE];
+	struct finding *finding = check_alloc(calloc(1, sizeof *finding));
+	va_list args;
+
+	finding->kind = kind;
+	va_start(args, format);
+	(void)vsnprintf(finding->text, sizeof finding->text, format, args);
+	va_end(args);
+	return finding;
+}
+
+/* Takes ownership of `finding`. `subject` says what was compared, without naming a node. */
+static void add_finding(struct report *r, struct finding *finding, const char *subject,
+			const json_t *ours, const json_t *theirs)
+{
+	char states[2][FINGERPRINT_SIZE];
 	json_auto_t *all = NULL;
-	bool swap, accepted;
+	bool swap;
 
 	fingerprint_json(ours, states[0]);
 	fingerprint_json(theirs, states[1]);
 	swap = strcmp(states[0], states[1]) > 0;
 	all = json_pack("[s, s, s]", subject, states[swap], states[!swap]);
-	fingerprint_json(all, id);
-	accepted = string_array_contains(r->accepted, id) ||
-		   string_array_contains(r->accepted, field_get_string(finding, "acceptance_id"));
-	(void)json_object_update_new(finding,
-				     json_pack("{s:s, s:b}", "id", id, "accepted", accepted));
-	(void)json_array_append_new(r->findings, finding);
+	fingerprint_json(all, finding->id);
+	finding->accepted = string_array_contains(r->accepted, finding->id) ||
+			    string_array_contains(r->accepted, finding->acceptance_id);
+	r->findings = check_alloc(reallocarray(r->findings, r->n + 1, sizeof(struct finding *)));
+	r->findings[r->n++] = finding;
 }
 
-#define make_finding(kind, ...) \
-	json_pack("{s:s, s:o}", "kind", kind, "text", json_sprintf(__VA_ARGS__))
+static json_t *finding_to_json(const struct finding *f)
+{
+	static const char *const kinds[] = {"obstacle", "difference", "note"};
+	static const char *const actions[] = {NULL, "add", "remove", "replace"};
+	json_t *result =
+		json_pack("{s:s, s:o, s:s, s:b}", "kind", kinds[f->kind], "text",
+			  status_string_to_json(f->text), "id", f->id, "accepted", f->accepted);
+
+	if (*f->detail)
+		(void)json_object_set_new(result, "detail", status_string_to_json(f->detail));
+	if (*f->acceptance_id)
+		(void)json_object_set_new(result, "acceptance_id", json_string(f->acceptance_id));
+	if (f->exposes)
+		(void)json_object_set_new(result, "exposes", json_string(f->file->path));
+	if (f->action != ACTION_NONE)
+		(void)json_object_update_new(
+			result, json_pack("{s:s, s:s, s:b, s:b, s:b}", "path", f->file->path,
+					  "action", actions[f->action], "guessed",
+					  f->file->guessed || f->kind == FINDING_NOTE,
+					  "same_content", f->same_content, "opens", f->opens));
+	if (f->edit != EDIT_UNKNOWN)
+		(void)json_object_set_new(result, "newer", json_boolean(f->edit == EDIT_HERE));
+	if (f->edited_wall_us)
+		(void)json_object_set_new(result, "edited_wall_us",
+					  json_integer(f->edited_wall_us));
+	return result;
+}
 
 /* ---- differences ---- */
 
-static json_t *read_local_entry(const struct standby *s, const char *path)
-{
-	_cleanup_(place_close) struct place p = {.directory = -1};
-
-	return place_open(s->mounts, path, &p) < 0 ? NULL : place_read_entry(&p, NULL, NULL);
-}
-
-static bool has_same_value(const json_t *ours, const json_t *theirs, const char *key)
-{
-	return json_equal(json_object_get(ours, key), json_object_get(theirs, key));
-}
-
 /* Returns whether an account has a permission on our directory that it lacks on the owner's. */
-static bool admits_more_accounts(const json_t *ours, const json_t *theirs)
+static bool admits_more_accounts(const struct entry *ours, const struct entry *theirs)
 {
-	json_int_t our_mode = field_get_int(ours, "mode"),
-		   their_mode = field_get_int(theirs, "mode");
-	json_int_t allowed = their_mode & S_IRWXO;
+	mode_t allowed = theirs->mode & S_IRWXO;
 
-	if (!field_equals(ours, "type", "directory") || !field_equals(theirs, "type", "directory"))
+	if (ours->type != ENTRY_DIRECTORY || theirs->type != ENTRY_DIRECTORY)
 		return false;
-	if (!has_same_value(ours, theirs, "user") && !field_equals(ours, "user", "root"))
+	if (strcmp(ours->user, theirs->user) != 0 && strcmp(ours->user, "root") != 0)
 		return true;
 	allowed |= allowed << 3; /* Our group may do what all accounts may do there. */
-	if (has_same_value(ours, theirs, "group"))
-		allowed |= their_mode & S_IRWXG;
-	return our_mode & (S_IRWXG | S_IRWXO) & ~allowed;
+	if (strcmp(ours->group, theirs->group) == 0)
+		allowed |= theirs->mode & S_IRWXG;
+	return ours->mode & (S_IRWXG | S_IRWXO) & ~allowed;
 }
 
 static const char *get_source_name(const struct standby *s)
@@ -136,133 +153,104 @@ static bool is_below_private_directory(const struct standby *s, const char *path
 	_cleanup_free_ char *above = check_alloc(strdup(path));
 
 	for (char *slash; (slash = strrchr(above, '/'));) {
-		json_auto_t *entry = NULL;
+		struct entry entry;
 
 		*slash = '\0';
-		entry = read_local_entry(s, above);
-		if (field_equals(entry, "user", "root") &&
-		    !(field_get_int(entry, "mode") & (S_IXGRP | S_IXOTH)))
+		entry = entry_read_path(s, above, NULL);
+		if (strcmp(entry.user, "root") == 0 && !(entry.mode & (S_IXGRP | S_IXOTH)))
 			return true;
 	}
 	return false;
 }
 
-static json_t *describe_exposure(const struct standby *s, const char *path)
+static struct finding *describe_difference(const struct standby *s, const struct entry *ours,
+					   const struct file *file)
 {
-	json_t *finding = make_finding("difference", "%s admits more accounts than on %s", path,
-				       get_source_name(s));
+	const struct entry *theirs = &file->entry;
+	const char *path = file->path, *source = get_source_name(s);
+	struct finding *f = finding_new(FINDING_DIFFERENCE, "%s differs", path);
 
-	(void)json_object_set_new(finding, "exposes", json_string(path));
-	return finding;
-}
-
-static json_t *describe_difference(const struct standby *s, const char *path, const json_t *ours,
-				   const json_t *theirs)
-{
-	const char *action = "replace";
-	json_t *finding;
-
-	if (!ours) {
-		finding = make_finding("difference", "%s is missing", path);
-		action = "add";
-	} else if (!theirs) {
-		finding = make_finding("difference", "%s is not on %s", path, get_source_name(s));
-		action = "remove";
+	f->file = file;
+	f->action = ACTION_REPLACE;
+	f->opens = admits_more_accounts(theirs, ours);
+	if (ours->type == ENTRY_ABSENT) {
+		(void)snprintf(f->text, sizeof f->text, "%s is missing", path);
+		f->action = ACTION_ADD;
+	} else if (theirs->type == ENTRY_ABSENT) {
+		(void)snprintf(f->text, sizeof f->text, "%s is not on %s", path, source);
+		f->action = ACTION_REMOVE;
 	} else if (admits_more_accounts(ours, theirs)) {
-		finding = describe_exposure(s, path);
-	} else if (has_same_value(ours, theirs, "content")) {
-		finding = make_finding("difference", "%s has another owner or mode", path);
-		(void)json_object_set_new(finding, "same_content", json_true());
-	} else {
-		finding = make_finding("difference", "%s differs", path);
+		(void)snprintf(f->text, sizeof f->text, "%s admits more accounts than on %s", path,
+			       source);
+		f->exposes = true;
+	} else if (strcmp(ours->content, theirs->content) == 0) {
+		(void)snprintf(f->text, sizeof f->text, "%s has another owner or mode", path);
+		f->same_content = true;
 	}
-	if (admits_more_accounts(theirs, ours))
-		(void)json_object_set_new(finding, "opens", json_true());
-	(void)json_object_update_new(finding,
-				     json_pack("{s:s, s:s}", "path", path, "action", action));
-	return finding;
+	return f;
 }
 
-/* An argument of the command may be a file that the service keeps changing. */
-static void let_acceptance_outlast_changes(json_t *finding)
+static void compare_file(struct report *r, const struct file *file)
 {
-	const char *path = field_get_string(finding, "path");
-	char id[FINGERPRINT_SIZE];
-
-	fingerprint_data(path, strlen(path), id);
-	(void)json_object_set_new(finding, "acceptance_id", json_string(id));
-}
-
-static void compare_file(struct report *r, const char *path, const json_t *listed)
-{
-	json_auto_t *ours = read_local_entry(r->s, path);
-	json_auto_t *theirs = json_is_null(listed) ? NULL : json_deep_copy(listed);
-	const json_t *listing = field_get_object(listed, "listing");
-	json_t *finding;
-
-	(void)json_object_del(theirs, "listing");
-	if ((!ours && !theirs) || json_equal(ours, theirs))
-		return;
+	const struct entry ours = entry_read_path(r->s, file->path, NULL);
+	json_auto_t *our_state = entry_to_json(&ours), *their_state = entry_to_json(&file->entry);
 	/* Such a directory may have the files of other software, so a copy never changes it. */
-	if (ours && field_get_bool(listing, "ancestor")) {
-		if (admits_more_accounts(ours, theirs) && !is_below_private_directory(r->s, path))
-			add_finding(r, describe_exposure(r->s, path), path, ours, theirs);
-		return;
-	}
-	finding = describe_difference(r->s, path, ours, theirs);
-	(void)json_object_update_new(finding, json_pack("{s:b, s:O*}", "guessed",
-							field_get_bool(listing, "guessed"),
-							"wanted", theirs));
-	if (ours && field_get_bool(listing, "argument"))
-		let_acceptance_outlast_changes(finding);
-	add_finding(r, finding, path, ours, theirs);
-}
+	bool is_shared = file->ancestor && ours.type != ENTRY_ABSENT;
+	struct finding *finding;
 
-static int compare_strings(const void *a, const void *b)
-{
-	return strcmp(*(const char *const *)a, *(const char *const *)b);
+	if (entry_equal(&ours, &file->entry))
+		return;
+	if (is_shared && (!admits_more_accounts(&ours, &file->entry) ||
+			  is_below_private_directory(r->s, file->path)))
+		return;
+	finding = describe_difference(r->s, &ours, file);
+	if (is_shared)
+		finding->action = ACTION_NONE;
+	/* An argument of the command may be a file that the service keeps changing. */
+	if (file->argument && ours.type != ENTRY_ABSENT)
+		fingerprint_data(file->path, strlen(file->path), finding->acceptance_id);
+	add_finding(r, finding, file->path, our_state, their_state);
 }
 
 /* Returns the mount point of the nearest path that a manifest lists, or "" for the root. */
-static const char *find_listed_mount(const json_t *files, const char *path)
+static const char *find_listed_mount(const struct file_list *files, const char *path)
 {
-	_cleanup_free_ char *copy = check_alloc(strdup(path));
+	_cleanup_free_ char *name = check_alloc(strdup(path));
 
-	while (*copy && !field_get_object(json_object_get(files, copy), "listing"))
-		*strrchr(copy, '/') = '\0';
-	return field_get_string(field_get_object(json_object_get(files, copy), "listing"), "mount");
+	for (char *slash; (slash = strrchr(name, '/')); *slash = '\0') {
+		const struct file *file = file_list_find(files, name);
+
+		if (file && file->listed)
+			return file->mount;
+	}
+	return "";
 }
 
 /*
  * A script or an OCF agent may have mounted a shared disk on the owner alone. A copy from the owner
  * would write its files into the empty mount point, and a copy to the owner would remove them.
  */
-static bool is_on_owners_disk(const struct standby *s, const json_t *ours, const json_t *theirs,
+static bool is_on_owners_disk(const struct report *r, const struct file_list *ours,
 			      const char *path)
 {
-	const char *mount = find_listed_mount(theirs, path);
+	const char *mount = find_listed_mount(&r->theirs, path);
 
-	if (s->source && strcmp(mount, find_listed_mount(ours, path)) != 0)
+	if (r->s->source && strcmp(mount, find_listed_mount(ours, path)) != 0)
 		return true;
 	return *mount && !path_is_mount_point(mount);
 }
 
-static void compare_files(struct report *r, const json_t *ours, json_t *theirs)
+static void compare_files(struct report *r, const struct file_list *ours)
 {
-	_cleanup_free_ const char **paths =
-		check_alloc(calloc(json_object_size(theirs) + 1, sizeof *paths));
-	const char *path;
-	json_t *entry;
-	size_t n = 0;
+	for (size_t i = 0; i < r->theirs.n; i++) {
+		const struct file *file = r->theirs.files[i];
+		const struct file *own = file_list_find(ours, file->path);
 
-	json_object_foreach (theirs, path, entry) {
-		if (!json_equal(entry, json_object_get(ours, path)))
-			paths[n++] = path;
+		if (own && entry_equal(&own->entry, &file->entry))
+			continue;
+		if (!is_on_owners_disk(r, ours, file->path))
+			compare_file(r, file);
 	}
-	qsort(paths, n, sizeof *paths, compare_strings);
-	for (size_t i = 0; i < n; i++)
-		if (!is_on_owners_disk(r->s, ours, theirs, paths[i]))
-			compare_file(r, paths[i], json_object_get(theirs, paths[i]));
 }
 
 static void compare_packages(struct report *r, const json_t *ours, json_t *theirs)
@@ -275,9 +263,10 @@ static void compare_packages(struct report *r, const json_t *ours, json_t *their
 
 		if (!json_equal(own, version))
 			add_finding(r,
-				    make_finding("difference", "package %s is %s instead of %s",
-						 name, json_string_value(own) ?: "missing",
-						 json_string_value(version) ?: ""),
+				    finding_new(FINDING_DIFFERENCE,
+						"package %s is %s instead of %s", name,
+						json_string_value(own) ?: "missing",
+						json_string_value(version) ?: ""),
 				    name, own, version);
 	}
 }
@@ -289,20 +278,19 @@ static void compare_accounts(struct report *r, json_t *theirs)
 
 	json_object_foreach (theirs, name, ids) {
 		json_auto_t *own = account_describe(name);
+		struct finding *finding;
 
 		if (!json_object_size(ids) || json_equal(own, ids))
 			continue;
-		add_finding(r,
-			    json_object_size(own)
-				    ? make_finding("difference",
-						   "account %s has the IDs %lld:%lld instead of "
-						   "%lld:%lld",
-						   name, field_get_int(own, "uid"),
-						   field_get_int(own, "gid"),
-						   field_get_int(ids, "uid"),
-						   field_get_int(ids, "gid"))
-				    : make_finding("difference", "account %s is missing", name),
-			    name, own, ids);
+		if (json_object_size(own))
+			finding = finding_new(
+				FINDING_DIFFERENCE,
+				"account %s has the IDs %lld:%lld instead of %lld:%lld", name,
+				field_get_int(own, "uid"), field_get_int(own, "gid"),
+				field_get_int(ids, "uid"), field_get_int(ids, "gid"));
+		else
+			finding = finding_new(FINDING_DIFFERENCE, "account %s is missing", name);
+		add_finding(r, finding, name, own, ids);
 	}
 }
 
@@ -327,8 +315,11 @@ static bool is_managed(const struct standby *s, pid_t pid)
 {
 	char unit[PATH_MAX];
 
-	return strcmp(get_service_of(pid, unit), "holdfast.service") == 0 ||
-	       string_array_contains(field_get_array(s->context, "units"), unit);
+	(void)get_service_of(pid, unit);
+	for (char **managed = s->units; *managed; managed++)
+		if (strcmp(*managed, unit) == 0)
+			return true;
+	return strcmp(unit, "holdfast.service") == 0;
 }
 
 static bool find_port_holder(struct report *r, const json_t *owner)
@@ -349,8 +340,8 @@ static bool find_port_holder(struct report *r, const json_t *owner)
 			continue;
 		name = status_string_to_json(holder.name);
 		add_finding(r,
-			    make_finding("obstacle", "%s (process %d) has port %u outside %s",
-					 json_string_value(name), holder.pid, port, r->s->unit),
+			    finding_new(FINDING_OBSTACLE, "%s (process %d) has port %u outside %s",
+					holder.name, holder.pid, port, r->s->unit),
 			    "port", listener, name);
 		return true;
 	}
@@ -375,8 +366,8 @@ static void find_same_process(struct report *r, const json_t *process)
 		    strcmp(fingerprint, json_string_value(process) ?: "") != 0)
 			continue;
 		add_finding(r,
-			    make_finding("obstacle", "process %d is a second copy of %s", pid,
-					 r->s->unit),
+			    finding_new(FINDING_OBSTACLE, "process %d is a second copy of %s", pid,
+					r->s->unit),
 			    "process", process, NULL);
 		return;
 	}
@@ -384,69 +375,64 @@ static void find_same_process(struct report *r, const json_t *process)
 
 /* ---- the steps ---- */
 
-static void add_rehearsal(struct report *r, const struct manifest *manifest)
+static void find_obstacles(struct report *r, const struct manifest *manifest, const json_t *owner)
 {
-	json_t *finding = rehearse_start(r->s, manifest);
-	const char *kind = field_get_bool(finding, "note") ? "note" : "obstacle";
+	json_auto_t *files = file_list_to_json(&manifest->files);
+	struct finding *finding;
 
-	if (!finding)
-		return;
-	(void)json_object_del(finding, "note");
-	(void)json_object_set_new(finding, "kind", json_string(kind));
-	add_finding(r, finding, field_get_string(finding, "text"), manifest->files, NULL);
+	if (container_is_any_running(r->s->unit))
+		add_finding(r,
+			    finding_new(FINDING_OBSTACLE, "a container of %s runs outside the unit",
+					r->s->unit),
+			    "container", NULL, NULL);
+	else if (owner && !find_port_holder(r, owner))
+		find_same_process(r, json_object_get(owner, "process"));
+	finding = rehearse_start(r->s, manifest);
+	if (finding)
+		add_finding(r, finding, finding->text, files, NULL);
 }
 
 static void report_free(const struct report *r)
 {
-	json_decref(r->findings);
+	for (size_t i = 0; i < r->n; i++)
+		free(r->findings[i]);
+	free(r->findings);
+	file_list_free(&r->theirs);
 	json_decref(r->accepted);
 }
 
 static bool has_files_to_copy(const struct report *r)
 {
-	json_t *finding;
-	size_t i;
-
-	json_array_foreach (r->findings, i, finding) {
-		if (json_object_get(finding, "path") && !field_get_bool(finding, "accepted"))
+	for (size_t i = 0; i < r->n; i++)
+		if (r->findings[i]->action != ACTION_NONE && !r->findings[i]->accepted)
 			return true;
-	}
 	return false;
 }
 
 static struct report make_report(const struct standby *s, bool with_obstacles)
 {
-	struct report r = {s, check_alloc(json_array()), load_accepted(s), false};
+	struct report r = {.s = s, .accepted = load_accepted(s)};
 	_cleanup_(manifest_free) struct manifest manifest = {0};
 	const struct timespec began = newer_read_file_clock();
 	json_auto_t *owner = NULL;
+	const char *failure;
 
 	manifest_collect(s, &manifest);
-	owner = owner_fetch_description(s, manifest.files);
-	r.compared = owner && (json_object_get(owner, "failure") || manifest.truncated ||
-			       owner_look_up(s, manifest.files, json_object_get(owner, "files")));
+	owner = owner_fetch_description(s, &manifest.files, &r.theirs);
+	failure = manifest.truncated ? "it has too many files" : field_get_string(owner, "failure");
+	r.compared = owner && (*failure || owner_look_up(s, &manifest.files, &r.theirs));
 	/* A clone runs here anyway, and another running unit is stopped or adopted (G22). */
-	if (with_obstacles && !field_get_bool(s->context, "clone") && !unit_is_running(s->unit)) {
-		if (container_is_any_running(s->unit))
-			add_finding(&r,
-				    make_finding("obstacle",
-						 "a container of %s runs outside the unit",
-						 s->unit),
-				    "container", NULL, NULL);
-		else if (owner && !find_port_holder(&r, owner))
-			find_same_process(&r, json_object_get(owner, "process"));
-		add_rehearsal(&r, &manifest);
-	}
+	if (with_obstacles && !s->clone && !unit_is_running(s->unit))
+		find_obstacles(&r, &manifest, owner);
 	if (!r.compared)
 		return r;
-	if (json_object_get(owner, "failure") || manifest.truncated) {
+	if (*failure) {
 		add_finding(&r,
-			    make_finding("difference", "%s cannot be compared: %s", s->unit,
-					 manifest.truncated ? "it has too many files"
-							    : field_get_string(owner, "failure")),
+			    finding_new(FINDING_DIFFERENCE, "%s cannot be compared: %s", s->unit,
+					failure),
 			    "failure", json_object_get(owner, "failure"), NULL);
 	} else {
-		compare_files(&r, manifest.files, json_object_get(owner, "files"));
+		compare_files(&r, &manifest.files);
 		if (!has_files_to_copy(&r))
 			newer_record_match(s, began);
 	}
@@ -456,25 +442,23 @@ static struct report make_report(const struct standby *s, bool with_obstacles)
 }
 
 /* Returns the text of the first unaccepted finding of a kind, which fits into an event. */
-static json_t *summarize_kind(const struct report *r, const char *kind)
+static json_t *summarize_kind(const struct report *r, enum finding_kind kind)
 {
 	const char *text = "";
-	char more[32] = "";
-	size_t i, n = 0, room;
-	json_t *finding;
+	char more[32] = "", summary[PATH_MAX];
+	size_t n = 0, room;
 
-	json_array_foreach (r->findings, i, finding) {
-		if (field_equals(finding, "kind", kind) && !field_get_bool(finding, "accepted") &&
-		    n++ == 0)
-			text = field_get_string(finding, "text");
-	}
+	for (size_t i = 0; i < r->n; i++)
+		if (r->findings[i]->kind == kind && !r->findings[i]->accepted && n++ == 0)
+			text = r->findings[i]->text;
 	if (n > 1)
 		(void)snprintf(more, sizeof more, ", and %zu more", n - 1);
 	/* The end of a path says more than its beginning. */
 	room = EVENT_TEXT_SIZE - 1 - strlen(more);
 	while (*text == '/' && strlen(text) > room && strchr(text + 1, '/'))
 		text = strchr(text + 1, '/');
-	return json_sprintf("%s%s", text, more);
+	(void)snprintf(summary, sizeof summary, "%s%s", text, more);
+	return status_string_to_json(summary);
 }
 
 /* For holdfastd, which shows these texts to all roles. A missing text is unknown. */
@@ -482,21 +466,21 @@ static json_t *summarize_standby(const struct standby *s, const json_t *)
 {
 	_cleanup_(report_free) const struct report r = make_report(s, true);
 
-	return json_pack("{s:o, s:o*}", "obstacle", summarize_kind(&r, "obstacle"), "difference",
-			 r.compared ? summarize_kind(&r, "difference") : NULL);
+	return json_pack("{s:o, s:o*}", "obstacle", summarize_kind(&r, FINDING_OBSTACLE),
+			 "difference", r.compared ? summarize_kind(&r, FINDING_DIFFERENCE) : NULL);
 }
 
 /* A missing directory above a selected path is selected too. */
-static bool is_selected(const json_t *finding, const json_t *input)
+static bool is_selected(const struct finding *finding, const json_t *input)
 {
-	const char *own = field_get_string(finding, "path");
+	const char *own = finding->action == ACTION_NONE ? "" : finding->file->path;
 	const json_t *path;
 
 	field_each (path, input, "paths") {
 		const char *named = json_string_value(path) ?: "-";
 
 		if (strcmp(own, named) == 0 || config_path_is_inside(own, named) ||
-		    (field_equals(finding, "action", "add") && config_path_is_inside(named, own)))
+		    (finding->action == ACTION_ADD && config_path_is_inside(named, own)))
 			return true;
 	}
 	return !json_array_size(field_get_array(input, "paths"));
@@ -507,32 +491,33 @@ static json_t *check_standby(const struct standby *s, const json_t *input)
 {
 	_cleanup_(report_free) const struct report r =
 		make_report(s, !field_get_bool(input, "only_files"));
-	json_t *shown = json_array(), *finding;
-	size_t i = (size_t)field_get_int(input, "offset"), bytes = 0;
+	_cleanup_free_ struct finding **shown =
+		check_alloc(calloc(r.n + 1, sizeof(struct finding *)));
+	size_t next = (size_t)field_get_int(input, "offset"), n = 0;
+	json_t *page = json_array();
 
-	for (; bytes < REPLY_BYTES && (finding = json_array_get(r.findings, i)); i++) {
-		if (!is_selected(finding, input))
+	for (size_t bytes = 0; bytes < REPLY_BYTES && next < r.n; next++) {
+		json_auto_t *encoded = finding_to_json(r.findings[next]);
+
+		if (!is_selected(r.findings[next], input))
 			continue;
-		(void)json_object_del(finding, "wanted");
-		bytes += json_dumpb(finding, NULL, 0, JSON_ENSURE_ASCII) + TIMES_BYTES;
-		(void)json_array_append(shown, finding);
+		bytes += json_dumpb(encoded, NULL, 0, JSON_ENSURE_ASCII) + TIMES_BYTES;
+		shown[n++] = r.findings[next];
 	}
-	newer_mark_findings(s, shown);
-	return json_pack("{s:o, s:i, s:b, s:s*}", "findings", shown, "next",
-			 i < json_array_size(r.findings) ? (int)i : 0, "compared", r.compared,
-			 "source", s->source);
+	newer_mark_findings(s, shown, n);
+	for (size_t i = 0; i < n; i++)
+		(void)json_array_append_new(page, finding_to_json(shown[i]));
+	return json_pack("{s:o, s:i, s:b, s:s*}", "findings", page, "next",
+			 next < r.n ? (int)next : 0, "compared", r.compared, "source", s->source);
 }
 
-/* Fails the step if one of the changes relies on `directory`, which stays too open. */
+/* Fails the step if one of the copies relies on `directory`, which stays too open. */
 static void refuse_copies_into(const struct standby *s, const char *directory,
-			       const json_t *changes)
+			       const struct file_list *wanted)
 {
-	json_t *change;
-	size_t i;
-
-	json_array_foreach (changes, i, change) {
-		const char *path = field_get_string(change, "path");
-		json_int_t mode = field_get_int(field_get_object(change, "wanted"), "mode");
+	for (size_t i = 0; i < wanted->n; i++) {
+		const char *path = wanted->files[i]->path;
+		mode_t mode = wanted->files[i]->entry.mode;
 
 		if (mode & (S_IRWXG | S_IRWXO) && config_path_is_inside(path, directory))
 			step_fail("%s was not copied, because %s admits more accounts than on %s. "
@@ -545,32 +530,30 @@ static void refuse_copies_into(const struct standby *s, const char *directory,
 static json_t *sync_standby(const struct standby *s, const json_t *input)
 {
 	_cleanup_(report_free) const struct report r = make_report(s, false);
-	json_auto_t *changes = json_array();
+	_cleanup_(file_list_free) struct file_list wanted = {0};
 	const json_t *ids = field_get_array(input, "ids");
-	json_t *finding, *backup;
 	bool changes_units = false;
-	size_t i;
+	char backup[PATH_MAX];
 
-	json_array_foreach (r.findings, i, finding) {
-		if (!json_object_get(finding, "path") ||
-		    !string_array_contains(ids, field_get_string(finding, "id")))
+	for (size_t i = 0; i < r.n; i++) {
+		const struct finding *f = r.findings[i];
+
+		if (f->action == ACTION_NONE || !string_array_contains(ids, f->id))
 			continue;
-		(void)json_array_append(changes, finding);
-		changes_units |= strstr(field_get_string(finding, "path"), "/systemd/") != NULL;
+		file_list_add(&wanted, f->file->path)->entry = f->file->entry;
+		changes_units |= strstr(f->file->path, "/systemd/") != NULL;
 	}
-	if (json_array_size(changes) != json_array_size(ids))
+	if (wanted.n != json_array_size(ids))
 		step_fail("%s. Repeat this command", r.compared ? "the files have changed meanwhile"
 								: "the owner has not answered");
-	json_array_foreach (r.findings, i, finding) {
-		if (json_object_get(finding, "exposes") &&
-		    !string_array_contains(ids, field_get_string(finding, "id")))
-			refuse_copies_into(s, field_get_string(finding, "exposes"), changes);
-	}
-	backup = sync_apply(s, changes);
+	for (size_t i = 0; i < r.n; i++)
+		if (r.findings[i]->exposes && !string_array_contains(ids, r.findings[i]->id))
+			refuse_copies_into(s, r.findings[i]->file->path, &wanted);
+	sync_apply(s, &wanted, backup);
 	if (changes_units)
 		(void)sd_bus_call_method(unit_get_bus(), MANAGER_NAME, "/org/freedesktop/systemd1",
 					 MANAGER_NAME ".Manager", "Reload", NULL, NULL, "");
-	return json_pack("{s:o, s:b}", "backup", backup, "standby_changed", true);
+	return json_pack("{s:s, s:b}", "backup", backup, "standby_changed", true);
 }
 
 static const struct {
@@ -601,36 +584,59 @@ bool standby_has_step(const char *step)
 	return find_step(step) < sizeof steps / sizeof *steps;
 }
 
+/* The list ends with NULL, and is never freed. */
+static char **read_list(const json_t *context, const char *key)
+{
+	size_t n = json_array_size(field_get_array(context, key));
+	char **list = check_alloc(calloc(n + 1, sizeof *list));
+	const json_t *item;
+
+	field_each (item, context, key)
+		list[item_i] = check_alloc(strdup(json_string_value(item) ?: ""));
+	return list;
+}
+
+/* Each mount point is resolved without entering those before it. */
+static char **resolve_mounts(const json_t *context)
+{
+	size_t n = 0, size = json_array_size(field_get_array(context, "mount_points"));
+	char **mounts = check_alloc(calloc(size + 1, sizeof *mounts));
+	const json_t *point;
+	char real[PATH_MAX];
+
+	field_each (point, context, "mount_points")
+		if (local_path_resolve(mounts, json_string_value(point), real))
+			mounts[n++] = check_alloc(strdup(real));
+	return mounts;
+}
+
 json_t *standby_run_step(const char *unit, const char *step, const json_t *parameters)
 {
-	const json_t *context = field_get_object(parameters, "context"), *point;
-	size_t n = 0, size = json_array_size(field_get_array(context, "mount_points"));
-	_cleanup_free_ char **mounts = check_alloc(calloc(size + 1, sizeof *mounts));
-	json_auto_t *profile = NULL;
+	const json_t *context = field_get_object(parameters, "context");
 	const json_t *input = field_get_object(parameters, "input");
-	char real[PATH_MAX];
-	struct standby s;
-	json_t *reply;
+	static struct standby s; /* keeps its lists until the program exits */
 
 	if (!json_object_size(context))
 		step_fail("%s is not a resource of the cluster", unit);
 	if (sd_booted() == 0)
 		return json_object();
-	field_each (point, context, "mount_points")
-		if (local_path_resolve(mounts, json_string_value(point), real))
-			mounts[n++] = check_alloc(strdup(real));
-	profile = profile_find(unit, false);
+	s = (struct standby){.unit = unit,
+			     .profile = profile_find(unit, false),
+			     .owner = field_get_string(context, "owner"),
+			     .source = json_string_value(json_object_get(input, "source")),
+			     .socket = field_get_string(context, "socket"),
+			     .run_directory = field_get_string(context, "run_directory"),
+			     .state_directory = field_get_string(context, "state_directory"),
+			     .key_file = field_get_string(context, "key_file"),
+			     .mounts = resolve_mounts(context),
+			     .addresses = read_list(context, "addresses"),
+			     .units = read_list(context, "units"),
+			     .compared_paths = read_list(context, "compared_paths"),
+			     .clone = field_get_bool(context, "clone"),
+			     .provided = field_get_bool(context, "provided"),
+			     .requested = steps[find_step(step)].requested};
 	/* Without a reference, systemd would load a stopped unit again for each query. */
 	(void)sd_bus_call_method(unit_get_bus(), MANAGER_NAME, unit_get_path(unit), UNIT_INTERFACE,
 				 "Ref", NULL, NULL, "");
-	s = (struct standby){.unit = unit,
-			     .profile = profile,
-			     .context = context,
-			     .mounts = mounts,
-			     .requested = steps[find_step(step)].requested,
-			     .source = json_string_value(json_object_get(input, "source"))};
-	reply = steps[find_step(step)].run(&s, input);
-	while (n)
-		free(mounts[--n]);
-	return reply;
+	return steps[find_step(step)].run(&s, input);
 }

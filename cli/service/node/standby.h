@@ -18,56 +18,22 @@
 /* Of a larger file, only the size and this many bytes are compared, and it is not copied. */
 #define CONTENT_MAX ((size_t)4 << 20)
 
+/* What holdfastd knows about the resource of a unit. The lists end with NULL. */
 struct standby {
 	const char *unit;
 	const json_t *profile; /* or NULL */
-	/*
-	 * What holdfastd knows about the unit's resource:
-	 *
-	 *   owner            the other node on which the group is online, or null
-	 *   socket, run_directory, state_directory, key_file  the daemon's paths
-	 *   mount_points     of all groups
-	 *   addresses        the floating IPs of the group
-	 *   units            all service units that the cluster manages
-	 *   compared_paths   further files of the service, which an administrator has named
-	 *   clone            the unit runs on all nodes
-	 *   provided         an earlier resource may create what the unit needs (G16a)
-	 */
-	const json_t *context;
-	char **mounts;	/* the resolved mount points; ends with NULL */
-	bool requested; /* by an administrator's command, and not by the daemon's timer */
+	const char *owner;     /* the other node on which the group is online, or "" */
 	/* With `service sync --from`, the node that takes the owner's part; otherwise NULL. */
 	const char *source;
+	const char *socket, *run_directory, *state_directory, *key_file; /* of the daemon */
+	char **mounts;	       /* the resolved mount points of all groups */
+	char **addresses;      /* the floating IPs of the group */
+	char **units;	       /* all service units that the cluster manages */
+	char **compared_paths; /* further files of the service, which an administrator has named */
+	bool clone;	       /* the unit runs on all nodes */
+	bool provided;	       /* an earlier resource may create what the unit needs (G16a) */
+	bool requested;	       /* by an administrator's command, and not by the daemon's timer */
 };
-
-/* ---- standby.c ---- */
-
-bool standby_has_step(const char *step);
-json_t *standby_run_step(const char *unit, const char *step, const json_t *parameters);
-
-/* ---- owner.c ---- */
-
-/*
- * Runs a step on the owner, and takes ownership of `input`. Returns NULL if the owner does not
- * answer, and {"failure": TEXT} if its step has failed.
- */
-json_t *owner_run_step(const struct standby *s, const char *step, json_t *input);
-/*
- * Returns the owner's "files" (a manifest), "packages", "accounts", "listeners" and "process", or
- * fails as owner_run_step() does. `files` is this node's manifest.
- */
-json_t *owner_fetch_description(const struct standby *s, const json_t *files);
-/*
- * Adds the owner's entries for the paths that only `ours` lists to the manifest `theirs`, with null
- * for a name that the owner certainly lacks. Returns false if the owner does not answer.
- */
-bool owner_look_up(const struct standby *s, json_t *ours, json_t *theirs);
-/* The step with which the owner answers these two requests, in pages. */
-json_t *owner_describe(const struct standby *s, const json_t *input);
-/* Returns {"uid", "gid"} of an account, which is empty if the account does not exist. */
-json_t *account_describe(const char *name);
-/* Stores a fingerprint of a process's program and arguments. Returns false if it has none. */
-bool process_get_fingerprint(pid_t pid, char ret[static FINGERPRINT_SIZE]);
 
 /* ---- safe_path.c ---- */
 
@@ -91,6 +57,8 @@ struct place {
 int place_open(char *const *mounts, const char *path, struct place *ret);
 void place_close(const struct place *place);
 bool path_is_mount_point(const char *path);
+/* Completes a path that may be relative to the unit's working directory. Returns `ret`. */
+const char *unit_make_full_path(const char *unit, const char *path, char ret[static PATH_MAX]);
 struct stat;
 /* Returns `writer` together with the accounts that can change a file with this status. */
 uid_t place_add_writers(uid_t writer, const struct stat *st);
@@ -102,13 +70,59 @@ void label_get(const char *path, char ret[static LABEL_SIZE]);
 /* Sets a label, unless it is empty. `fd` may have O_PATH. Returns 0 or -errno. */
 int label_set(int fd, const char *label);
 
-/*
- * Reads the entry of a manifest for a place: {"type": "file", "directory" or "link", "mode",
- * "user", "group", "content"}, where "content" is a fingerprint or the target of a link. Returns
- * NULL for other types and for a missing name. If `ret_data` is not NULL, it receives the content
- * of a file, which the caller frees, and *ret_n its length.
- */
-json_t *place_read_entry(const struct place *place, char **ret_data, size_t *ret_n);
+/* ---- entry.c ---- */
+
+enum entry_type { ENTRY_ABSENT, ENTRY_FILE, ENTRY_DIRECTORY, ENTRY_LINK };
+
+/* What is compared of a name. */
+struct entry {
+	enum entry_type type;
+	mode_t mode;
+	/* Nodes may number an account differently. One without a name is given as in "#801". */
+	char user[LOGIN_NAME_MAX], group[LOGIN_NAME_MAX];
+	char content[1024]; /* the fingerprint of a file, or the target of a link */
+};
+
+struct content {
+	char *data; /* ends with a NUL; NULL unless the entry is a file */
+	size_t n;
+};
+
+/* Special files and unreadable names are absent. The caller frees the content, if it wants one. */
+struct entry entry_read(const struct place *place, struct content *ret);
+struct entry entry_read_path(const struct standby *s, const char *path, struct content *ret);
+void content_free(const struct content *content);
+bool entry_equal(const struct entry *a, const struct entry *b);
+/* Returns NULL for an absent entry. */
+json_t *entry_to_json(const struct entry *entry);
+
+#define PATH_LENGTH_MAX 300
+
+struct file {
+	struct entry entry;
+	bool listed;	 /* false: only the other node has listed it, so the rest is unknown */
+	bool referenced; /* it is listed only because another file names it or is inside it */
+	bool ancestor;	 /* a directory above another file, which must exist and be no more open */
+	bool argument;	 /* the unit's command names it */
+	bool guessed;	 /* it may belong to other software, and is copied only if it is named */
+	char mount[PATH_LENGTH_MAX + 1]; /* its mount point, or "" for the root */
+	char path[];
+};
+
+/* Sorted by path. */
+struct file_list {
+	struct file **files;
+	size_t n;
+};
+/* Returns NULL if the list lacks the path. */
+struct file *file_list_find(const struct file_list *list, const char *path);
+/* Returns the file with this path, which is absent if it is new. */
+struct file *file_list_add(struct file_list *list, const char *path);
+void file_list_free(const struct file_list *list);
+/* Convert from and to the object that nodes exchange, whose keys are the paths. */
+void file_list_add_json(struct file_list *list, json_t *files);
+json_t *file_list_to_json(const struct file_list *list);
+
 void fingerprint_data(const void *data, size_t n, char ret[static FINGERPRINT_SIZE]);
 /* The order of the keys of objects does not matter. */
 void fingerprint_json(const json_t *value, char ret[static FINGERPRINT_SIZE]);
@@ -116,27 +130,81 @@ void fingerprint_json(const json_t *value, char ret[static FINGERPRINT_SIZE]);
 /* ---- manifest.c ---- */
 
 struct manifest {
-	/*
-	 * The entries of the service's files by path. Each also has an object "listing":
-	 *
-	 *   referenced  the path is listed only because another file names it or is inside it
-	 *   ancestor    it is a directory above another entry; it must exist, and be no more open
-	 *   argument    the unit's command names it
-	 *   guessed     it may belong to other software, and is copied only if it is named
-	 *   mount       its mount point, unless that is the root
-	 */
-	json_t *files;
-	json_t *packages; /* the version of each package, by name */
+	struct file_list files;
+	json_t *packages; /* the version of each package by name, as the owner sends them */
 	uid_t writer;	  /* of the configuration, as in struct place */
 	bool truncated;	  /* the files are too many or too large, and `files` lacks some */
 };
 void manifest_collect(const struct standby *s, struct manifest *ret);
 void manifest_free(const struct manifest *manifest);
+/* Calls `found` for each full path in the text of a configuration file, which is modified. */
+void manifest_find_references(char *text,
+			      void (*found)(const char *path, bool included, void *userdata),
+			      void *userdata);
+
+/* ---- standby.c ---- */
+
+enum finding_kind { FINDING_OBSTACLE, FINDING_DIFFERENCE, FINDING_NOTE };
+enum action { ACTION_NONE, ACTION_ADD, ACTION_REMOVE, ACTION_REPLACE };
+enum edit {
+	EDIT_UNKNOWN,
+	EDIT_HERE,    /* this node has the later edit */
+	EDIT_NOT_HERE /* a copy from the owner undoes no edit */
+};
+
+#define DETAIL_MAX 600
+
+struct finding {
+	enum finding_kind kind;
+	char text[PATH_LENGTH_MAX + 200];
+	char detail[DETAIL_MAX + 1]; /* for administrators only */
+	/*
+	 * Stands for the finding with the states of both nodes, in either order, so an acceptance
+	 * outlasts a move but not a further change.
+	 */
+	char id[FINGERPRINT_SIZE];
+	char acceptance_id[FINGERPRINT_SIZE]; /* unless empty, an acceptance stores this instead */
+	bool accepted;
+
+	const struct file *file; /* the owner's, if the finding is about a file; otherwise NULL */
+	enum action action;	 /* of a copy from the owner */
+	bool same_content;	 /* only the owner or the mode differs */
+	bool exposes;		 /* the directory admits more accounts than the owner's */
+	bool opens;		 /* a copy would open the directory to more accounts */
+	enum edit edit;
+	int64_t edited_wall_us; /* of the later edit by this node's clock, if the times show it */
+};
+
+/* The caller frees the finding. */
+struct finding *finding_new(enum finding_kind kind, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+bool standby_has_step(const char *step);
+json_t *standby_run_step(const char *unit, const char *step, const json_t *parameters);
+
+/* ---- owner.c ---- */
+
 /*
- * Returns the full paths in the text of a configuration file, which is modified, as the keys of an
- * object. The value is true if the text includes that path.
+ * Runs a step on the owner, and takes ownership of `input`. Returns NULL if the owner does not
+ * answer, and {"failure": TEXT} if its step has failed.
  */
-json_t *manifest_find_references(char *text);
+json_t *owner_run_step(const struct standby *s, const char *step, json_t *input);
+/*
+ * Returns the owner's "packages", "accounts", "listeners" and "process", or fails as
+ * owner_run_step() does. Adds its files to `theirs`.
+ */
+json_t *owner_fetch_description(const struct standby *s, const struct file_list *ours,
+				struct file_list *theirs);
+/*
+ * Adds the owner's entries for the paths that only `ours` lists to `theirs`. An absent entry means
+ * that the owner certainly lacks the name. Returns false if the owner does not answer.
+ */
+bool owner_look_up(const struct standby *s, const struct file_list *ours, struct file_list *theirs);
+/* The step with which the owner answers these two requests, in pages. */
+json_t *owner_describe(const struct standby *s, const json_t *input);
+/* Returns {"uid", "gid"} of an account, which is empty if the account does not exist. */
+json_t *account_describe(const char *name);
+/* Stores a fingerprint of a process's program and arguments. Returns false if it has none. */
+bool process_get_fingerprint(pid_t pid, char ret[static FINGERPRINT_SIZE]);
 
 /* ---- newer.c ---- */
 
@@ -146,30 +214,23 @@ json_t *newer_read_times(const struct standby *s, const json_t *input);
 struct timespec newer_read_file_clock(void);
 /* Remembers until the next boot that the files were equal to the owner's at that time. */
 void newer_record_match(const struct standby *s, struct timespec at);
-/*
- * Adds "newer" to each finding about a file: true if this node has the later edit, and false if a
- * copy undoes no edit. The field stays absent if neither is known. If the times show the later
- * edit, "edited_wall_us" has its time by this node's clock.
- */
-void newer_mark_findings(const struct standby *s, const json_t *findings);
+/* Sets `edit` and `edited_wall_us` of those findings that have an action. */
+void newer_mark_findings(const struct standby *s, struct finding *const *findings, size_t n);
 
 /* ---- rehearse.c ---- */
 
 /*
- * Returns {"text", "detail"} if the start of the unit would fail here, {"text", "note": true} if a
- * part of the rehearsal was left out, or NULL. Only administrators may see "detail". The test of
- * the configuration runs as root only if the check is `requested`.
+ * Returns an obstacle if the start of the unit would fail here, a note if a part of the rehearsal
+ * was left out, or NULL. The test of the configuration runs as root only if it is `requested`.
  */
-json_t *rehearse_start(const struct standby *s, const struct manifest *manifest);
+struct finding *rehearse_start(const struct standby *s, const struct manifest *manifest);
 
 /* ---- sync.c ---- */
 
 /* The step with which the owner sends a part of a file. */
 json_t *sync_read_file(const struct standby *s, const json_t *input);
-/*
- * Replaces files with the owner's. `changes` is an array of {"path", "wanted"} in the order of the
- * paths, where "wanted" is the owner's entry or absent. Returns the directory of the backup.
- */
-json_t *sync_apply(const struct standby *s, const json_t *changes);
+/* Makes this node's files like the `wanted` ones, and stores the directory of the backup. */
+void sync_apply(const struct standby *s, const struct file_list *wanted,
+		char ret_backup[static PATH_MAX]);
 
 #endif

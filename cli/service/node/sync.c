@@ -11,6 +11,7 @@
 #include <grp.h>
 #include <pwd.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
 #include <time.h>
@@ -18,6 +19,16 @@
 #define CHUNK_BYTES ((size_t)22 * 1024)
 #define TEMPORARY   ".holdfast-sync~"
 #define ACCESS_ACL  "system.posix_acl_access"
+
+/* All that is needed to write a name, so that no later pass needs the owner. */
+struct copy {
+	const char *path;
+	struct entry entry;
+	struct content content;
+	char label[LABEL_SIZE];
+	struct timespec mtime; /* 0 if the owner has version 0.10.0 */
+	bool failed;
+};
 
 /* ---- on the owner ---- */
 
@@ -30,70 +41,57 @@ static bool has_acl(const char *path)
 json_t *sync_read_file(const struct standby *s, const json_t *input)
 {
 	_cleanup_(place_close) struct place p = {.directory = -1};
+	_cleanup_(content_free) struct content c = {0};
+	_cleanup_free_ char *text = check_alloc(calloc(2, CHUNK_BYTES + 1));
 	const char *path = field_get_string(input, "path");
-	size_t n = 0, offset = (size_t)field_get_int(input, "offset");
-	_cleanup_free_ char *data = NULL, *text = check_alloc(calloc(2, CHUNK_BYTES + 1));
-	json_auto_t *entry =
-		place_open(s->mounts, path, &p) < 0 ? NULL : place_read_entry(&p, &data, &n);
+	size_t offset = (size_t)field_get_int(input, "offset");
 	char safe_path[PATH_MAX + 32], label[LABEL_SIZE];
+	struct entry entry = {0};
 	struct stat st;
 
-	if (!entry || fstatat(p.directory, p.name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
-	    !json_equal(json_object_get(entry, "content"), json_object_get(input, "content")))
+	if (place_open(s->mounts, path, &p) >= 0)
+		entry = entry_read(&p, &c);
+	if (entry.type == ENTRY_ABSENT || !field_equals(input, "content", entry.content) ||
+	    fstatat(p.directory, p.name, &st, AT_SYMLINK_NOFOLLOW) < 0)
 		step_fail("%s has changed meanwhile. Repeat this command", path);
 	(void)snprintf(safe_path, sizeof safe_path, "/proc/self/fd/%d/%s", p.directory, p.name);
-	if (n == CONTENT_MAX || has_acl(safe_path))
+	if (c.n == CONTENT_MAX || has_acl(safe_path))
 		step_fail("%s %s. Copy it by hand, or name the other paths", path,
-			  n == CONTENT_MAX ? "is too large" : "has an ACL");
-	if (offset < n)
-		hex_encode(data + offset, n - offset < CHUNK_BYTES ? n - offset : CHUNK_BYTES,
-			   text);
+			  c.n == CONTENT_MAX ? "is too large" : "has an ACL");
+	if (offset < c.n)
+		hex_encode(c.data + offset, MIN(c.n - offset, CHUNK_BYTES), text);
 	label_get(safe_path, label);
 	return json_pack("{s:s, s:b, s:o*, s:[I, I]}", "data", text, "more",
-			 offset + CHUNK_BYTES < n, "label", json_string(label), "mtime",
+			 offset + CHUNK_BYTES < c.n, "label", json_string(label), "mtime",
 			 (json_int_t)st.st_mtim.tv_sec, (json_int_t)st.st_mtim.tv_nsec);
 }
 
 /* ---- writing ---- */
 
-static bool resolve_owners(const json_t *entry, struct stat *ret)
+static bool resolve_owners(const struct entry *entry, struct stat *ret)
 {
-	const json_t *user = json_object_get(entry, "user"),
-		     *group = json_object_get(entry, "group");
-	const struct passwd *account = getpwnam(field_get_string(entry, "user"));
-	const struct group *members = getgrnam(field_get_string(entry, "group"));
+	const struct passwd *user = getpwnam(entry->user);
+	const struct group *group = getgrnam(entry->group);
 
-	ret->st_uid = account ? account->pw_uid : (uid_t)json_integer_value(user);
-	ret->st_gid = members ? members->gr_gid : (gid_t)json_integer_value(group);
-	ret->st_mode = (mode_t)field_get_int(entry, "mode");
-	return (account || json_is_integer(user)) && (members || json_is_integer(group));
+	ret->st_uid = user ? user->pw_uid : (uid_t)strtoul(entry->user + 1, NULL, 10);
+	ret->st_gid = group ? group->gr_gid : (gid_t)strtoul(entry->group + 1, NULL, 10);
+	ret->st_mode = entry->mode;
+	return (user || *entry->user == '#') && (group || *entry->group == '#');
 }
 
 static int set_attributes(int fd, const struct stat *st, const char *label)
 {
 	int r;
 
-	if (fd < 0)
-		return -errno;
 	/* The original has no ACL, but the copy may have inherited one from its directory. */
 	if (fremovexattr(fd, ACCESS_ACL) < 0 && errno != ENODATA && errno != EOPNOTSUPP)
 		return -errno;
 	if (fchown(fd, st->st_uid, st->st_gid) < 0 || fchmod(fd, st->st_mode) < 0)
 		return -errno;
 	r = label_set(fd, label);
-	return r >= 0 && fsync(fd) < 0 ? -errno : r;
-}
-
-/* Another account could have replaced the new link with a file of root. */
-static int set_link_attributes(int fd, const struct stat *wanted, const char *label)
-{
-	struct stat st;
-
-	if (fstat(fd, &st) < 0 || !S_ISLNK(st.st_mode))
-		return -EEXIST;
-	return fchownat(fd, "", wanted->st_uid, wanted->st_gid, AT_EMPTY_PATH) < 0
-		       ? -errno
-		       : label_set(fd, label);
+	if (r < 0)
+		return r;
+	return fsync(fd) < 0 ? -errno : 0;
 }
 
 /* Otherwise an account could gain the files in a directory of root, by renaming directories. */
@@ -112,198 +110,177 @@ static bool may_change_directory(const struct place *p, int fd)
 	return n == 2;
 }
 
-/* A file or link is renamed into place, so nothing is written through a link that was there. */
-static int write_entry(const struct place *p, const json_t *entry, const json_t *data,
-		       const char *label)
+static int write_directory(const struct place *p, const struct stat *st, const char *label)
 {
-	const int flags = O_NOFOLLOW | O_CLOEXEC;
 	_cleanup_close_ int fd = -1;
+
+	(void)mkdirat(p->directory, p->name, 0700);
+	fd = openat(p->directory, p->name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+	if (fd < 0)
+		return -errno;
+	if (!may_change_directory(p, fd))
+		return -EPERM;
+	return set_attributes(fd, st, label);
+}
+
+static int write_temporary_link(int directory, const struct copy *copy, const struct stat *wanted)
+{
+	_cleanup_close_ int fd = -1;
+	struct stat st;
+
+	if (symlinkat(copy->entry.content, directory, TEMPORARY) < 0)
+		return -errno;
+	fd = openat(directory, TEMPORARY, O_PATH | O_NOFOLLOW | O_CLOEXEC);
+	/* Another account could have replaced the new link with a file of root. */
+	if (fd < 0 || fstat(fd, &st) < 0 || !S_ISLNK(st.st_mode))
+		return -EEXIST;
+	if (fchownat(fd, "", wanted->st_uid, wanted->st_gid, AT_EMPTY_PATH) < 0)
+		return -errno;
+	return label_set(fd, copy->label);
+}
+
+static int write_temporary_file(int directory, const struct copy *copy, const struct stat *st)
+{
+	_cleanup_close_ int fd =
+		openat(directory, TEMPORARY, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	int r;
+
+	if (fd < 0)
+		return -errno;
+	r = file_write_all(fd, copy->content.data, copy->content.n);
+	if (r < 0)
+		return r;
+	return set_attributes(fd, st, copy->label);
+}
+
+/* A file or link is renamed into place, so nothing is written through a link that was there. */
+static int write_entry(const struct place *p, const struct copy *copy)
+{
+	const struct timespec times[2] = {{.tv_nsec = UTIME_OMIT}, copy->mtime};
 	struct stat st;
 	int r;
 
-	if (!resolve_owners(entry, &st))
+	if (!resolve_owners(&copy->entry, &st))
 		return -EINVAL;
-	if (field_equals(entry, "type", "directory")) {
-		(void)mkdirat(p->directory, p->name, 0700);
-		fd = openat(p->directory, p->name, O_RDONLY | O_DIRECTORY | flags);
-		return fd < 0 || may_change_directory(p, fd) ? set_attributes(fd, &st, label)
-							     : -EPERM;
-	}
+	if (copy->entry.type == ENTRY_DIRECTORY)
+		return write_directory(p, &st, copy->label);
 	(void)unlinkat(p->directory, TEMPORARY, 0);
-	if (field_equals(entry, "type", "link")) {
-		r = symlinkat(field_get_string(entry, "content"), p->directory, TEMPORARY);
-		if (r == 0)
-			fd = openat(p->directory, TEMPORARY, O_PATH | flags);
-		r = fd < 0 ? -errno : set_link_attributes(fd, &st, label);
-	} else {
-		fd = openat(p->directory, TEMPORARY, O_WRONLY | O_CREAT | O_EXCL | flags, 0600);
-		r = fd < 0 ? -errno
-			   : file_write_all(fd, json_string_value(data), json_string_length(data));
-		r = r < 0 ? r : set_attributes(fd, &st, label);
-	}
+	if (copy->entry.type == ENTRY_LINK)
+		r = write_temporary_link(p->directory, copy, &st);
+	else
+		r = write_temporary_file(p->directory, copy, &st);
 	if (r >= 0 && renameat(p->directory, TEMPORARY, p->directory, p->name) < 0)
 		r = -errno;
 	if (r < 0)
 		(void)unlinkat(p->directory, TEMPORARY, 0);
+	else if (copy->mtime.tv_sec) /* With the time of the copy, it would count as an edit. */
+		(void)utimensat(p->directory, p->name, times, AT_SYMLINK_NOFOLLOW);
 	return r;
 }
 
-static int sync_directory(const struct place *p)
-{
-	_cleanup_close_ int fd = openat(p->directory, ".", O_RDONLY | O_CLOEXEC);
-
-	return fd < 0 || fsync(fd) < 0 ? -errno : 0;
-}
-
-/* ---- the three passes of a copy ---- */
-
-/* Adds the "data", "label" and "mtime" to a change, so that no later pass needs the owner. */
-static void fetch_file(const struct standby *s, json_t *change)
-{
-	const char *path = field_get_string(change, "path");
-	const json_t *wanted = json_object_get(change, "wanted");
-	_cleanup_free_ char *data = check_alloc(malloc(CONTENT_MAX + CHUNK_BYTES));
-	char fingerprint[FINGERPRINT_SIZE];
-	bool more = true;
-	struct stat st;
-	size_t n = 0;
-
-	if (!resolve_owners(wanted, &st))
-		step_fail("the user or the group of %s does not exist here", path);
-	while (more && n < CONTENT_MAX) {
-		json_auto_t *chunk = owner_run_step(
-			s, "read-file",
-			json_pack("{s:s, s:s, s:I}", "path", path, "content",
-				  field_get_string(wanted, "content"), "offset", (json_int_t)n));
-		size_t length = strlen(field_get_string(chunk, "data")) / 2;
-
-		if (json_object_get(chunk, "failure"))
-			step_fail("%s", field_get_string(chunk, "failure"));
-		if (!chunk || length > CHUNK_BYTES ||
-		    hex_decode(field_get_string(chunk, "data"), length, data + n) < 0)
-			step_fail("the owner has not sent %s", path);
-		(void)json_object_set(change, "label", json_object_get(chunk, "label"));
-		(void)json_object_set(change, "mtime", json_object_get(chunk, "mtime"));
-		n += length;
-		more = length && field_get_bool(chunk, "more");
-	}
-	fingerprint_data(data, n, fingerprint);
-	if (field_equals(wanted, "type", "file") && !field_equals(wanted, "content", fingerprint))
-		step_fail("%s has changed meanwhile. Repeat this command", path);
-	(void)json_object_set_new(change, "data", check_alloc(json_stringn_nocheck(data, n)));
-}
-
-/* The backup may hold another account's link, so it must consist of real directories. */
-static void back_up(const struct standby *s, const char *backup, const char *path)
-{
-	_cleanup_(place_close) struct place from = {.directory = -1}, to = {.directory = -1};
-	_cleanup_free_ char *bytes = NULL;
-	json_auto_t *entry = NULL, *data = NULL;
-	char copy[2 * PATH_MAX];
-	struct stat st;
-	size_t n = 0;
-	int r = 0;
-
-	if (place_open(s->mounts, path, &from) >= 0 && strcmp(from.path, path) == 0)
-		entry = place_read_entry(&from, &bytes, &n);
-	if (!entry || field_equals(entry, "type", "directory"))
-		return;
-	(void)snprintf(copy, sizeof copy, "%s%s", backup, path);
-	for (char *slash = copy + strlen(backup); r == 0 && (slash = strchr(slash + 1, '/'));) {
-		*slash = '\0';
-		(void)mkdir(copy, 0755);
-		r = lstat(copy, &st) == 0 && S_ISDIR(st.st_mode) ? 0 : -ENOTDIR;
-		*slash = '/';
-	}
-	data = check_alloc(json_stringn_nocheck(bytes ?: "", n));
-	r = r < 0 ? r : n == CONTENT_MAX ? -EFBIG : place_open((char *[]){NULL}, copy, &to);
-	r = r < 0 ? r : write_entry(&to, entry, data, "");
-	r = r < 0 ? r : sync_directory(&to);
-	if (r < 0)
-		step_fail("nothing was changed, because the backup of %s has failed: %s", path,
-			  strerror(-r));
-}
-
 /* Removes a name that is unwanted, or whose type a rename cannot replace. */
-static int clear_place(const struct place *p, const json_t *wanted)
+static int clear_place(const struct place *p, const struct copy *copy)
 {
+	const enum entry_type wanted = copy->entry.type;
 	struct stat st;
 
-	if (fstatat(p->directory, p->name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
-	    (wanted && !!S_ISDIR(st.st_mode) == field_equals(wanted, "type", "directory")))
+	if (fstatat(p->directory, p->name, &st, AT_SYMLINK_NOFOLLOW) < 0)
 		return 0;
-	return unlinkat(p->directory, p->name, S_ISDIR(st.st_mode) ? AT_REMOVEDIR : 0) < 0 ? -errno
-											   : 0;
+	if (wanted != ENTRY_ABSENT && !!S_ISDIR(st.st_mode) == (wanted == ENTRY_DIRECTORY))
+		return 0;
+	if (unlinkat(p->directory, p->name, S_ISDIR(st.st_mode) ? AT_REMOVEDIR : 0) < 0)
+		return -errno;
+	return 0;
 }
 
-/* With the time of the copy, a file would count as a newer edit. Version 0.10.0 sends no time. */
-static void restore_time(const struct place *p, const json_t *mtime)
-{
-	const struct timespec times[2] = {
-		{.tv_nsec = UTIME_OMIT},
-		{.tv_sec = json_integer_value(json_array_get(mtime, 0)),
-		 .tv_nsec = json_integer_value(json_array_get(mtime, 1))}};
-
-	if (mtime)
-		(void)utimensat(p->directory, p->name, times, AT_SYMLINK_NOFOLLOW);
-}
-
-/*
- * Returns false after an error, and stores the first one in `errmsg`. One obstacle must not leave
- * the other files half changed.
- */
-static bool change_path(const struct standby *s, const json_t *change, bool write,
-			char errmsg[static PATH_MAX])
+/* Runs write_entry() or clear_place() for a path, and makes the change durable. */
+static int change_path(char *const *mounts, const char *path, const struct copy *copy,
+		       int (*change)(const struct place *p, const struct copy *copy))
 {
 	_cleanup_(place_close) struct place p = {.directory = -1};
-	const char *path = field_get_string(change, "path");
-	const json_t *wanted = json_object_get(change, "wanted");
-	int r = place_open(s->mounts, path, &p);
+	_cleanup_close_ int directory = -1;
+	int r = place_open(mounts, path, &p);
 
 	/* Through a link of this node, the path would lead to a file that has no backup. */
 	if (r >= 0 && strcmp(p.path, path) != 0)
 		r = -ELOOP;
-	if (write ? !wanted : r < 0)
-		return true;
-	if (r >= 0)
-		r = write ? write_entry(&p, wanted, json_object_get(change, "data"),
-					field_get_string(change, "label"))
-			  : clear_place(&p, wanted);
-	if (r >= 0 && write && !field_equals(wanted, "type", "directory"))
-		restore_time(&p, json_object_get(change, "mtime"));
-	r = r < 0 ? r : sync_directory(&p);
-	if (r < 0 && !*errmsg)
-		(void)snprintf(errmsg, PATH_MAX, "cannot change %.1000s: %s", path,
-			       r == -ELOOP ? "its path has a symbolic link" : strerror(-r));
-	return r >= 0;
+	if (r < 0)
+		return change == clear_place ? 0 : r;
+	r = change(&p, copy);
+	if (r < 0)
+		return r;
+	directory = openat(p.directory, ".", O_RDONLY | O_CLOEXEC);
+	return directory < 0 || fsync(directory) < 0 ? -errno : 0;
 }
 
-/* A directory that could not be changed may be too open for the files below it. */
-static void write_paths(const struct standby *s, const json_t *changes,
-			char errmsg[static PATH_MAX])
+/* ---- the passes of a copy ---- */
+
+static void fetch_file(const struct standby *s, struct copy *copy)
 {
-	json_auto_t *failed = check_alloc(json_array());
-	json_t *change, *above;
-	size_t i, k;
+	struct content *c = &copy->content;
+	char fingerprint[FINGERPRINT_SIZE];
+	struct stat st;
 
-	json_array_foreach (changes, i, change) {
-		bool is_blocked = false;
+	if (!resolve_owners(&copy->entry, &st))
+		step_fail("the user or the group of %s does not exist here", copy->path);
+	for (bool more = true; more && c->n < CONTENT_MAX;) {
+		json_auto_t *chunk =
+			owner_run_step(s, "read-file",
+				       json_pack("{s:s, s:s, s:I}", "path", copy->path, "content",
+						 copy->entry.content, "offset", (json_int_t)c->n));
+		const json_t *mtime = field_get_array(chunk, "mtime");
+		size_t length = strlen(field_get_string(chunk, "data")) / 2;
 
-		json_array_foreach (failed, k, above) {
-			is_blocked |= config_path_is_inside(field_get_string(change, "path"),
-							    json_string_value(above));
-		}
-		if (!is_blocked && !change_path(s, change, true, errmsg))
-			(void)json_array_append(failed, json_object_get(change, "path"));
+		if (json_object_get(chunk, "failure"))
+			step_fail("%s", field_get_string(chunk, "failure"));
+		c->data = check_alloc(realloc(c->data, c->n + length + 1));
+		if (!chunk ||
+		    hex_decode(field_get_string(chunk, "data"), length, c->data + c->n) < 0)
+			step_fail("the owner has not sent %s", copy->path);
+		c->n += length;
+		(void)snprintf(copy->label, LABEL_SIZE, "%s", field_get_string(chunk, "label"));
+		copy->mtime = (struct timespec){json_integer_value(json_array_get(mtime, 0)),
+						json_integer_value(json_array_get(mtime, 1))};
+		more = length && field_get_bool(chunk, "more");
 	}
+	fingerprint_data(c->data, c->n, fingerprint);
+	if (copy->entry.type == ENTRY_FILE && strcmp(copy->entry.content, fingerprint) != 0)
+		step_fail("%s has changed meanwhile. Repeat this command", copy->path);
+}
+
+static int back_up(const struct standby *s, const char *backup, const char *path)
+{
+	_cleanup_(place_close) struct place from = {.directory = -1};
+	_cleanup_(content_free) struct content content = {0};
+	char target[2 * PATH_MAX];
+	struct copy copy = {0};
+	struct stat st;
+
+	if (place_open(s->mounts, path, &from) >= 0 && strcmp(from.path, path) == 0)
+		copy.entry = entry_read(&from, &content);
+	if (copy.entry.type == ENTRY_ABSENT || copy.entry.type == ENTRY_DIRECTORY)
+		return 0;
+	if (content.n == CONTENT_MAX)
+		return -EFBIG;
+	copy.content = content;
+	/* The backup may hold another account's link, so it must consist of real directories. */
+	(void)snprintf(target, sizeof target, "%s%s", backup, path);
+	for (char *slash = target + strlen(backup); (slash = strchr(slash + 1, '/'));
+	     *slash = '/') {
+		*slash = '\0';
+		(void)mkdir(target, 0755);
+		if (lstat(target, &st) < 0 || !S_ISDIR(st.st_mode))
+			return -ENOTDIR;
+	}
+	return change_path((char *[]){NULL}, target, &copy, write_entry);
 }
 
 static void create_backup_directory(const struct standby *s, char ret[static PATH_MAX])
 {
 	const time_t now = time(NULL);
 	char date[32];
-	int n = snprintf(ret, PATH_MAX, "%s/service-backups",
-			 field_get_string(s->context, "state_directory"));
+	_cleanup_free_ char *state = realpath(s->state_directory, NULL);
+	int n = snprintf(ret, PATH_MAX, "%s/service-backups", state ?: s->state_directory);
 
 	(void)mkdir(ret, 0700);
 	(void)strftime(date, sizeof date, "%Y%m%dT%H%M%SZ", gmtime(&now));
@@ -312,25 +289,56 @@ static void create_backup_directory(const struct standby *s, char ret[static PAT
 		step_fail("cannot create %s: %s", ret, strerror(errno));
 }
 
-json_t *sync_apply(const struct standby *s, const json_t *changes)
+/* One obstacle must not leave the other files half changed, so only the first one is stored. */
+static void record_error(const char *path, int r, char errmsg[static PATH_MAX])
 {
-	char backup[PATH_MAX], errmsg[PATH_MAX] = "";
-	json_t *change;
-	size_t i;
+	if (r < 0 && !*errmsg)
+		(void)snprintf(errmsg, PATH_MAX, "cannot change %.1000s: %s", path,
+			       r == -ELOOP ? "its path has a symbolic link" : strerror(-r));
+}
 
-	json_array_foreach (changes, i, change) {
-		if (json_object_get(change, "wanted"))
-			fetch_file(s, change);
+/* A directory that could not be changed may be too open for the files below it. */
+static bool is_below_failure(const struct copy *copies, size_t i)
+{
+	for (size_t k = 0; k < i; k++)
+		if (copies[k].failed && config_path_is_inside(copies[i].path, copies[k].path))
+			return true;
+	return false;
+}
+
+void sync_apply(const struct standby *s, const struct file_list *wanted,
+		char ret_backup[static PATH_MAX])
+{
+	_cleanup_free_ struct copy *copies = check_alloc(calloc(wanted->n + 1, sizeof *copies));
+	char errmsg[PATH_MAX] = "";
+	int r;
+
+	for (size_t i = 0; i < wanted->n; i++) {
+		copies[i].path = wanted->files[i]->path;
+		copies[i].entry = wanted->files[i]->entry;
+		if (copies[i].entry.type != ENTRY_ABSENT)
+			fetch_file(s, &copies[i]);
 	}
-	create_backup_directory(s, backup);
-	json_array_foreach (changes, i, change) {
-		back_up(s, backup, field_get_string(change, "path"));
+	create_backup_directory(s, ret_backup);
+	for (size_t i = 0; i < wanted->n; i++) {
+		r = back_up(s, ret_backup, copies[i].path);
+		if (r < 0)
+			step_fail("nothing was changed, because the backup of %s has failed: %s",
+				  copies[i].path, strerror(-r));
 	}
-	for (i = json_array_size(changes); i-- > 0;)
-		(void)change_path(s, json_array_get(changes, i), false, errmsg);
-	write_paths(s, changes, errmsg);
+	for (size_t i = wanted->n; i-- > 0;) {
+		r = change_path(s->mounts, copies[i].path, &copies[i], clear_place);
+		record_error(copies[i].path, r, errmsg);
+	}
+	for (size_t i = 0; i < wanted->n; i++) {
+		if (copies[i].entry.type != ENTRY_ABSENT && !is_below_failure(copies, i)) {
+			r = change_path(s->mounts, copies[i].path, &copies[i], write_entry);
+			record_error(copies[i].path, r, errmsg);
+			copies[i].failed = r < 0;
+		}
+		content_free(&copies[i].content);
+	}
 	if (*errmsg)
 		step_fail("%s. Change it by hand. The backup of the other files is in %s", errmsg,
-			  backup);
-	return json_string(backup);
+			  ret_backup);
 }
