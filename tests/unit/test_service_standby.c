@@ -453,6 +453,9 @@ TEST(container_that_runs_on_a_standby_is_an_obstacle, setup, scratch_remove)
 	assert_has(run_step_for_text("summarize-standby", ""), "'obstacle': ''");
 	node.output = "{\"name\": \"app\", \"pid\": 7}";
 	assert_has(run_step_for_text("summarize-standby", ""), "runs outside the unit");
+	node.output = NULL;
+	assert_has(run_step_for_text("summarize-standby", ""),
+		   "engine of " UNIT " does not answer");
 }
 
 /* Each account has its own Podman containers. */

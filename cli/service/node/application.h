@@ -150,8 +150,9 @@ bool container_is_engine_unit(const char *unit);
  * daemon that is stopped is not started, and counts as having no containers.
  */
 json_t *container_list(const char *unit);
-/* Returns whether any container of container_list() has a process. */
-bool container_is_any_running(const char *unit);
+enum containers_state { CONTAINERS_UNKNOWN, CONTAINERS_STOPPED, CONTAINERS_RUNNING };
+/* Returns whether any container of container_list() has a process, if the engine answers. */
+enum containers_state container_get_state(const char *unit);
 /* Returns a phrase that names a restart policy of the unit's command or containers, or NULL. */
 json_t *container_find_restart_policy(const char *unit);
 /* Returns whether the running unit can stay active after one of its containers has died. */

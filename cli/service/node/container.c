@@ -172,19 +172,6 @@ json_t *container_list(const char *unit)
 	return ask_engine(unit, &call, ENGINE_TIMEOUT_US);
 }
 
-bool container_is_any_running(const char *unit)
-{
-	json_auto_t *containers = container_list(unit);
-	json_t *container;
-	size_t i;
-
-	json_array_foreach (containers, i, container) {
-		if (field_get_int(container, "pid") > 0)
-			return true;
-	}
-	return false;
-}
-
 /* ---- restart policies ---- */
 
 static bool restarts(const char *policy)
@@ -242,6 +229,18 @@ static json_t *make_guest_key(const char *unit, const struct engine_call *call)
 	return directory ? json_sprintf("compose%s/%s", directory,
 					basename(get_option(call, "--file", "-f") ?: ""))
 			 : NULL;
+}
+
+enum containers_state container_get_state(const char *unit)
+{
+	json_auto_t *containers = container_list(unit);
+
+	if (!containers)
+		return CONTAINERS_UNKNOWN;
+	for (size_t i = 0; i < json_array_size(containers); i++)
+		if (field_get_int(json_array_get(containers, i), "pid") > 0)
+			return CONTAINERS_RUNNING;
+	return CONTAINERS_STOPPED;
 }
 
 /*

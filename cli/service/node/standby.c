@@ -378,13 +378,19 @@ static void find_same_process(struct report *r, const json_t *process)
 static void find_obstacles(struct report *r, const struct manifest *manifest, const json_t *owner)
 {
 	json_auto_t *files = file_list_to_json(&manifest->files);
+	const enum containers_state containers = container_get_state(r->s->unit);
 	struct finding *finding;
 
-	if (container_is_any_running(r->s->unit))
+	if (containers == CONTAINERS_RUNNING)
 		add_finding(r,
 			    finding_new(FINDING_OBSTACLE, "a container of %s runs outside the unit",
 					r->s->unit),
 			    "container", NULL, NULL);
+	else if (containers == CONTAINERS_UNKNOWN)
+		add_finding(r,
+			    finding_new(FINDING_OBSTACLE,
+					"the container engine of %s does not answer", r->s->unit),
+			    "engine", NULL, NULL);
 	else if (owner && !find_port_holder(r, owner))
 		find_same_process(r, json_object_get(owner, "process"));
 	finding = rehearse_start(r->s, manifest);
