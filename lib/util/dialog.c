@@ -23,11 +23,15 @@ const struct dialog_protocol dialog_protocols[] = {
 	 true,
 	 {.send = "HF%00%00%00%01%00%00" ZERO4 "%07version%04bind%00%00%10%00%03", .expect = "HF"}},
 	{"ftp", 21, false, {GREETING_220}},
-	/* A request that a proxy answers itself, even if its back ends hang (RFC 9110, 9.3.7). */
+	/*
+	 * A request that a proxy answers itself, even if its back ends hang (RFC 9110, 9.3.7). CUPS
+	 * logs an error unless Host is one of its own names or a numeric address.
+	 */
 	{"http",
 	 80,
 	 false,
-	 {.send = "OPTIONS * HTTP/1.0%0D%0AMax-Forwards: 0%0D%0A%0D%0A", .expect = "HTTP/"}},
+	 {.send = "OPTIONS * HTTP/1.0%0D%0AHost: 127.0.0.1%0D%0AMax-Forwards: 0%0D%0A%0D%0A",
+	  .expect = "HTTP/"}},
 	{"imap", 143, false, {.expect = "%2A OK", .quit = "a LOGOUT%0D%0A"}},
 	/* An anonymous bind, and an unbind (RFC 4511, 4.2 and 4.3). */
 	{"ldap",
