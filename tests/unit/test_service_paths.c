@@ -632,6 +632,71 @@ TEST(files_that_the_command_names_are_compared_but_not_copied_unasked, setup, ro
 	}
 }
 
+static const char *listeners = "[]";
+
+FAKE(json_t *, application_list_listeners)(const char *)
+{
+	return parse_json(listeners);
+}
+
+static json_t *list_files_in_etc(const json_t *compared)
+{
+	json_auto_t *profile = json_pack("{s:[s]}", "configuration", "/etc/app");
+	char *added[] = {(char *)(uintptr_t)json_string_value(compared), NULL};
+	const struct standby s = {.unit = "app.service",
+				  .profile = profile,
+				  .mounts = mounts,
+				  .compared_paths = added};
+	struct manifest manifest;
+
+	if (unshare(CLONE_NEWNS) < 0 || mount(in_scratch("etc"), "/etc", NULL, MS_BIND, NULL) < 0)
+		abort();
+	manifest_collect(&s, &manifest);
+	return file_list_to_json(&manifest.files);
+}
+
+/* Field case data-11. */
+TEST(only_keys_on_which_no_client_relies_count_as_generated, setup, root_scratch_remove)
+{
+	static const char control[] = "/etc/app/control.key";
+	static const char snakeoil[] = "/etc/ssl/private/ssl-cert-snakeoil.key";
+	static const struct {
+		const char *path, *change, *added;
+		int port;
+		bool generated;
+	} rows[] = {
+		{control, "true", NULL, 53, true},
+		{control, "echo '# key control.key' >>main.conf", NULL, 53, true},
+		{control, "echo key control.key >>main.conf", NULL, 53, false},
+		{control, "echo key control.key >more.conf; chown nobody more.conf", NULL, 53,
+		 false},
+		{control, "ln -s control.key current", NULL, 53, false},
+		{control, "touch -d yesterday control.key", NULL, 53, false},
+		{control, "sed -i s/BEGIN/BEGIN\\ OPENSSH/ control.key", NULL, 53, false},
+		{control, "true", control, 53, false},
+		{"/etc/app/keys/a", "mkdir keys; cp control.key keys/a", NULL, 53, false},
+		{snakeoil, "true", NULL, 80, true},
+		{snakeoil, "true", NULL, 443, false},
+		{snakeoil, "true", snakeoil, 80, false},
+		{snakeoil, "echo key control.key >>main.conf", NULL, 443, true},
+	};
+
+	EACH (row, rows) {
+		json_auto_t *added = json_string(row->added), *files = NULL;
+		const json_t *listing;
+
+		shell_in_scratch("cd etc; rm -rf app; mkdir -p app ssl/private; cd app; "
+				 "echo -----BEGIN PRIVATE KEY----- | tee control.key >../..%s; "
+				 "echo key %s >main.conf; %s",
+				 snakeoil, snakeoil, row->change);
+		listeners = format_text("[{'port': %d}]", row->port);
+		files = run_step_in_child(list_files_in_etc, added);
+		listing = field_get_object(field_get_object(files, row->path), "listing");
+		if (!listing || field_get_bool(listing, "generated") != row->generated)
+			fail_msg("%s on port %d after %s", row->path, row->port, row->change);
+	}
+}
+
 /* A directory such as /root may be all that protects a file. */
 TEST(manifest_has_every_directory_above_its_files, setup, root_scratch_remove)
 {

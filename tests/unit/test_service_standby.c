@@ -21,7 +21,7 @@ static struct node {
 	const char *description, *second_page, *look_up;
 	const char *times; /* the owner's reply to "describe-times", or NULL */
 	const char *mount; /* of the standby's file, or NULL */
-	bool too_many_files;
+	bool too_many_files, generated;
 	const char *command; /* ExecStart= */
 	const char *user;    /* User= */
 	const char *output;  /* of each command; NULL: the command fails */
@@ -115,6 +115,7 @@ FAKE(void, manifest_collect)(const struct standby *, struct manifest *ret)
 	file = file_list_add(&ret->files, in_scratch("conf"));
 	file->entry.type = ENTRY_FILE;
 	file->listed = node.mount;
+	file->generated = node.generated;
 	(void)snprintf(file->mount, sizeof file->mount, "%s", node.mount ?: "");
 }
 
@@ -247,6 +248,18 @@ TEST(owner_does_not_report_a_file_that_it_cannot_read_as_absent, setup, scratch_
 	shell_in_scratch("mkdir disk; touch disk/table; mkfifo fifo");
 	assert_string_equal(run_step_for_text("describe", paths),
 			    format_text("{'files': {'%s': null}}", in_scratch("absent")));
+}
+
+TEST(key_is_only_a_note_if_both_nodes_have_generated_it, setup, scratch_remove)
+{
+	node.description = describe_files(format_text(
+		"'%s': {'type': 'file', 'listing': {'generated': true}}", in_scratch("conf")));
+	assert_has(run_step_for_text("summarize-standby", ""), "conf differs");
+	node.generated = true;
+	assert_has(run_step_for_text("summarize-standby", ""), "'difference': ''");
+	assert_has(compare_files(), "'kind': 'note'");
+	node.description = describe_files(owner_file("conf", "1"));
+	assert_has(run_step_for_text("summarize-standby", ""), "conf differs");
 }
 
 TEST(incomplete_list_of_files_is_not_compared, setup, scratch_remove)

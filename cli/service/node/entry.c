@@ -183,6 +183,9 @@ json_t *file_list_to_json(const struct file_list *list)
 					  f->referenced, "ancestor", f->ancestor, "guessed",
 					  f->guessed, "argument", f->argument ? json_true() : NULL,
 					  "mount", *f->mount ? f->mount : NULL));
+		if (f->generated)
+			(void)json_object_set_new(json_object_get(value, "listing"), "generated",
+						  json_true());
 		(void)json_object_set_new(files, f->path, value);
 	}
 	return files;
@@ -220,6 +223,7 @@ void file_list_add_json(struct file_list *list, json_t *files)
 		f->referenced = field_get_bool(listing, "referenced");
 		f->ancestor = field_get_bool(listing, "ancestor");
 		f->argument = field_get_bool(listing, "argument");
+		f->generated = field_get_bool(listing, "generated");
 		f->guessed = field_get_bool(listing, "guessed");
 		(void)snprintf(f->mount, sizeof f->mount, "%s", field_get_string(listing, "mount"));
 	}

@@ -224,15 +224,14 @@ static bool is_wanted(const struct collection *c, const struct place *p, const s
 }
 
 static void follow_entry(struct collection *c, const struct place *p, const struct entry *entry,
-			 enum origin origin)
+			 enum origin origin, bool is_roots)
 {
 	const int directory_length = (int)(p->name - p->path);
 	char path[2 * PATH_MAX];
 
 	if (entry->type == ENTRY_DIRECTORY && origin != ANCESTOR)
 		enqueue_children(c, p, origin);
-	if (entry->type == ENTRY_LINK && p->writer == ROOT_ONLY &&
-	    strcmp(entry->user, "root") == 0) {
+	if (entry->type == ENTRY_LINK && is_roots) {
 		(void)snprintf(path, sizeof path, "%.*s%s",
 			       *entry->content == '/' ? 0 : directory_length, p->path,
 			       entry->content);
@@ -288,7 +287,12 @@ static void add_path(struct collection *c, const char *path, enum origin origin)
 	struct file *file;
 	struct stat st;
 
-	if (!open_and_add_writers(c, path, origin, &p, &st) || !is_wanted(c, &p, &st, origin))
+	if (!open_and_add_writers(c, path, origin, &p, &st))
+		return;
+	file = file_list_find(&c->manifest->files, p.path);
+	if (file && origin != TREE)
+		file->named = true;
+	if (!is_wanted(c, &p, &st, origin))
 		return;
 	entry = entry_read(&p, &content);
 	c->bytes += content.n;
@@ -299,9 +303,13 @@ static void add_path(struct collection *c, const char *path, enum origin origin)
 	file = file_list_add(&c->manifest->files, p.path);
 	file->entry = entry;
 	describe_listing(&p, &st, origin, file);
+	file->named = origin != TREE || is_added(c, p.path);
+	/* Clients remember an SSH key, although no file names it. */
+	file->is_pem = is_certificate(p.path, content.data) && !strstr(content.data, "OPENSSH");
+	file->has_key = file->is_pem && strstr(content.data, "PRIVATE KEY-----");
 	if (c->manifest->files.n > FILES_MAX || c->bytes > BYTES_MAX)
 		c->manifest->truncated = true;
-	follow_entry(c, &p, &entry, origin);
+	follow_entry(c, &p, &entry, origin, place_add_writers(p.writer, &st) == ROOT_ONLY);
 	if (content.data && origin <= INCLUDED && place_add_writers(p.writer, &st) == ROOT_ONLY)
 		manifest_find_references(content.data, enqueue_reference, c);
 }
@@ -458,6 +466,27 @@ void manifest_collect(const struct standby *s, struct manifest *ret)
 		free(queue[--c.n_visits].path);
 	if (ret->truncated)
 		ret->writer = MANY_WRITERS;
+	else
+		generated_mark_files(s, &ret->files);
+}
+
+void manifest_for_each_line(const struct standby *s, const struct file_list *list,
+			    void (*fn)(const struct manifest_line *line, void *userdata),
+			    void *userdata)
+{
+	for (size_t i = 0; i < list->n; i++) {
+		_cleanup_(content_free) struct content content = {0};
+		struct manifest_line line = {.file = list->files[i]};
+
+		(void)entry_read_path(s, line.file->path, &content);
+		for (char *rest = content.data; (line.text = strsep(&rest, "\n"));) {
+			line.text += strspn(line.text, " \t");
+			line.is_comment = strspn(line.text, "#;") > 0;
+			line.text += strspn(line.text, "#;");
+			line.number++;
+			fn(&line, userdata);
+		}
+	}
 }
 
 void manifest_free(const struct manifest *manifest)

@@ -190,7 +190,8 @@ static struct finding *describe_difference(const struct standby *s, const struct
 	return f;
 }
 
-static void compare_file(struct report *r, const struct file *file)
+/* `own` is the file in this node's manifest, or NULL. */
+static void compare_file(struct report *r, const struct file *own, const struct file *file)
 {
 	const struct entry ours = entry_read_path(r->s, file->path, NULL);
 	json_auto_t *our_state = entry_to_json(&ours), *their_state = entry_to_json(&file->entry);
@@ -206,6 +207,11 @@ static void compare_file(struct report *r, const struct file *file)
 	finding = describe_difference(r->s, &ours, file);
 	if (is_shared)
 		finding->action = ACTION_NONE;
+	if (file->generated && own && own->generated && !finding->same_content) {
+		finding->kind = FINDING_NOTE;
+		(void)snprintf(finding->text, sizeof finding->text,
+			       "each node has generated its own %s", file->path);
+	}
 	/* An argument of the command may be a file that the service keeps changing. */
 	if (file->argument && ours.type != ENTRY_ABSENT)
 		fingerprint_data(file->path, strlen(file->path), finding->acceptance_id);
@@ -249,7 +255,7 @@ static void compare_files(struct report *r, const struct file_list *ours)
 		if (own && entry_equal(&own->entry, &file->entry))
 			continue;
 		if (!is_on_owners_disk(r, ours, file->path))
-			compare_file(r, file);
+			compare_file(r, own, file);
 	}
 }
 
@@ -410,7 +416,8 @@ static void report_free(const struct report *r)
 static bool has_files_to_copy(const struct report *r)
 {
 	for (size_t i = 0; i < r->n; i++)
-		if (r->findings[i]->action != ACTION_NONE && !r->findings[i]->accepted)
+		if (r->findings[i]->action != ACTION_NONE && r->findings[i]->kind != FINDING_NOTE &&
+		    !r->findings[i]->accepted)
 			return true;
 	return false;
 }

@@ -105,6 +105,11 @@ struct file {
 	bool ancestor;	 /* a directory above another file, which must exist and be no more open */
 	bool argument;	 /* the unit's command names it */
 	bool guessed;	 /* it may belong to other software, and is copied only if it is named */
+	bool generated;	 /* the node's own key or certificate, on which no client relies */
+	/* Only the file's own node knows these three. */
+	bool named;   /* by an administrator, the unit or another file, and not only found */
+	bool is_pem;  /* it has a key or a certificate for TLS */
+	bool has_key; /* it has such a private key */
 	char mount[PATH_LENGTH_MAX + 1]; /* its mount point, or "" for the root */
 	char path[];
 };
@@ -141,6 +146,22 @@ void manifest_free(const struct manifest *manifest);
 void manifest_find_references(char *text,
 			      void (*found)(const char *path, bool included, void *userdata),
 			      void *userdata);
+
+struct manifest_line {
+	const struct file *file;
+	unsigned int number;
+	const char *text; /* without the indentation and without the mark of a comment */
+	bool is_comment;
+};
+/* Reads the files again. Another account may have written the lines. */
+void manifest_for_each_line(const struct standby *s, const struct file_list *list,
+			    void (*fn)(const struct manifest_line *line, void *userdata),
+			    void *userdata);
+
+/* ---- generated.c ---- */
+
+/* Sets `generated` of each file. */
+void generated_mark_files(const struct standby *s, const struct file_list *list);
 
 /* ---- standby.c ---- */
 
