@@ -198,6 +198,8 @@ struct answers {
 	const char *listeners;	  /* of the main unit, or of another one if that has none */
 	const char *error;	  /* why an expected check has not passed, or NULL */
 	bool fatal;		  /* that error fails the addition */
+	const char *listening;	  /* the unit of `listeners` */
+	const char *misaddressed; /* a unit that answers from the node's address, or NULL */
 	bool guessing;		  /* a unit listens or is busy, but has no check yet */
 	json_int_t at_us;
 };
@@ -230,8 +232,12 @@ static void ask_unit(const struct service *s, const char *unit, struct answers *
 		(void)json_object_set(a->checks, unit, check);
 	if (json_object_get(found, "alive"))
 		(void)json_object_set(a->container_checks, unit, json_object_get(found, "alive"));
-	if (*field_get_string(found, "listeners") && (is_main || !*a->listeners))
+	if (*field_get_string(found, "listeners") && (is_main || !*a->listeners)) {
 		a->listeners = field_get_string(found, "listeners");
+		a->listening = unit;
+	}
+	if (field_get_bool(found, "misaddressed"))
+		a->misaddressed = unit;
 	a->reachable |= field_get_bool(found, "reachable");
 	a->busy |= field_get_bool(found, "busy");
 	a->guessing |= !check && !has_check && field_get_bool(found, "busy");
@@ -250,17 +256,35 @@ static bool must_find_listener(const struct service *s)
 	return n && !(strncasecmp(host, address, n) == 0 && strchr("]:/", host[n]));
 }
 
+static const char *find_address_setting(const struct service *s, const char *unit)
+{
+	const char *setting = field_get_string(
+		service_run_step(s, s->node, unit, "find-setting", NULL), "setting");
+
+	return *setting ? setting : "its configuration";
+}
+
 static bool explain_missing_answer(struct service *s, const struct answers *a)
 {
 	static const char way_out[] = "If that is intended, add --check none";
 	char address[64];
 
+	if (a->misaddressed && a->fatal)
+		return fail(s,
+			    "%s has not passed its check: %s. Make it listen on %s itself, and not "
+			    "on all addresses; see %.300s",
+			    s->unit, a->error, get_floating_ip(s, address),
+			    find_address_setting(s, a->misaddressed));
 	if (a->reachable || !must_find_listener(s))
 		return !a->fatal ||
 		       fail(s, "%s has not passed its check: %s. %s", s->unit, a->error, way_out);
 	if (*a->listeners)
-		return fail(s, "%s does not listen on %s, but only on %s. %s", s->unit,
-			    get_floating_ip(s, address), a->listeners, way_out);
+		return fail(
+			s,
+			"%s does not listen on %s, but only on %s. To change that on all nodes, "
+			"see %.300s. If clients need no access, add --check none",
+			s->unit, get_floating_ip(s, address), a->listeners,
+			find_address_setting(s, a->listening));
 	return fail(s, "%s has not opened a socket on %s. %s", s->unit, get_floating_ip(s, address),
 		    way_out);
 }

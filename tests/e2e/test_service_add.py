@@ -79,7 +79,8 @@ def test_failure_restores_every_node(c):
     c.install_unit(f'ExecStart={SERVER} --bind 127.0.0.1 8080\n[Install]\nAlias=www.service')
     c.on_hosts('systemctl enable --now app')
     before = c.on_hosts(f'{STATE} app www')
-    c.refuses(f'{ADD} --isolate --yes', 'does not listen on 10.0.0.100, but only on 127.0.0.1:8080')
+    wrong = 'does not listen on 10.0.0.100, but only on 127.0.0.1:8080'
+    c.refuses(f'{ADD} --isolate --yes', wrong, 'see ExecStart= of app.service')
     assert c.on_hosts(f'{STATE} app www') == before
 
     # As with Ctrl-C, the signal also reaches the command's child processes, and it is repeated.

@@ -90,7 +90,7 @@ def test_stock_packages_match_their_standby(use_cluster):
     """Field case data-11: each node has generated its own keys."""
     config = CLUSTER.replace(' stall_timeout = "1s";', '')
     c = use_cluster(StockStandby(3, 'holdfast_*.deb')).up().create_cluster(config)
-    c.apt_install('--no-install-recommends apache2 cups-daemon nsd ssl-cert vsftpd', ['n1', 'n2'])
+    c.apt_install('--no-install-recommends apache2 memcached nsd ssl-cert vsftpd', ['n1', 'n2'])
     add = 'holdfast service add {} --isolate --yes --local-data'
     for unit in 'apache2', 'nsd', 'vsftpd':
         c.run('n1', add.format(f'{unit} --check none'))
@@ -100,9 +100,7 @@ def test_stock_packages_match_their_standby(use_cluster):
     output = c.run('n1', 'holdfast service check nsd', status=1)
     assert 'nsd.conf differs' in output and 'nsd_server.pem differs' in output, output
 
-    c.on_hosts('systemctl disable --now cups.socket cups.path; systemctl start cups')
-    c.on_hosts('sed -i "s/^IdleExitTimeout.*/IdleExitTimeout 0/" /etc/cups/cupsd.conf')
-    c.refuses(add.format('cups --address 10.0.0.100/24'), "'Listen' in /etc/cups/cupsd.conf")
+    c.refuses(add.format('memcached --address 10.0.0.100/24'), "'-l' in /etc/memcached.conf")
 
 
 def test_sound_configurations_need_neither_root_nor_the_network(use_cluster):

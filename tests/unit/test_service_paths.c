@@ -697,6 +697,33 @@ TEST(only_keys_on_which_no_client_relies_count_as_generated, setup, root_scratch
 	}
 }
 
+/* Field case data-11. */
+TEST(setting_of_the_address_is_named, setup, root_scratch_remove)
+{
+	static const char *const rows[][3] = {
+		{"127.0.0.1", "# Listen on localhost\nServerName localhost\nListen localhost:631",
+		 "'Listen' in /srv/test/etc/app/a.conf, line 3"},
+		{"127.0.0.1", "-m 64\n-l 127.0.0.1", "'-l' in"},
+		{"127.0.0.1", "relay=127.0.0.1\ndc_local_interfaces=127.0.0.1",
+		 "'dc_local_interfaces'"},
+		{"127.0.0.1", "db_host = db\n#listen_addresses = localhost", "'listen_addresses'"},
+		{"0.0.0.0", "# Bind to any address\n  # interface: 192.0.2.1", "'interface' in"},
+		{"127.0.0.1", "password = s3cret", "/srv/test/etc/app/a.conf"},
+	};
+	json_auto_t *profile = make_profile();
+	const struct standby s = {.unit = "app.service", .profile = profile, .mounts = mounts};
+
+	shell_in_scratch("mkdir etc/app");
+	EACH (row, rows) {
+		json_auto_t *reply = NULL;
+
+		scratch_write("etc/app/a.conf", (*row)[1], 0644);
+		listeners = format_text("[{'address': '%s'}]", (*row)[0]);
+		reply = setting_find_address(&s, NULL);
+		assert_has(field_get_string(reply, "setting"), (*row)[2]);
+	}
+}
+
 /* A directory such as /root may be all that protects a file. */
 TEST(manifest_has_every_directory_above_its_files, setup, root_scratch_remove)
 {

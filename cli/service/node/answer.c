@@ -36,7 +36,7 @@ struct search {
 	size_t n;
 	unsigned long *inodes; /* of the service's sockets, while they are being listed */
 	size_t n_inodes;
-	bool reachable, fatal;
+	bool reachable, fatal, misaddressed;
 	char error[200];
 };
 
@@ -254,6 +254,7 @@ static json_t *try_check(struct search *s, const struct listener *l, const json_
 	if (r == 0 && *refused.expect && try_dialog(l, &refused) == 0)
 		r = -EKEYREJECTED;
 	if (r < 0) {
+		s->misaddressed = r == -EADDRNOTAVAIL;
 		s->fatal = r == -EKEYREJECTED || r == -ETIMEDOUT || r == -EADDRNOTAVAIL;
 		(void)snprintf(s->error, sizeof s->error, "%s: %s",
 			       format_endpoint(&l->target, l, text), describe_error(r));
@@ -419,12 +420,12 @@ json_t *application_find_check(const char *unit, const json_t *profile, const js
 	find_listeners(&s, unit);
 	if (!field_get_bool(input, "no_trial"))
 		check = try_any_check(&s, unit, keys);
-	return json_pack("{s:o, s:b, s:o*, s:o*, s:o, s:b, s:b, s:I}", "listeners",
-			 describe_listeners(&s), "reachable", s.reachable, "check", check, "alive",
-			 try_container_check(unit), "error",
-			 status_string_to_json(check ? "" : s.error), "fatal", !check && s.fatal,
-			 "busy", !(check && s.reachable) && is_unit_busy(unit), "at_us",
-			 (json_int_t)began.us);
+	return json_pack(
+		"{s:o, s:b, s:o*, s:o*, s:o, s:b, s:b, s:b, s:I}", "listeners",
+		describe_listeners(&s), "reachable", s.reachable, "check", check, "alive",
+		try_container_check(unit), "error", status_string_to_json(check ? "" : s.error),
+		"fatal", !check && s.fatal, "misaddressed", !check && s.misaddressed, "busy",
+		!(check && s.reachable) && is_unit_busy(unit), "at_us", (json_int_t)began.us);
 }
 
 json_t *application_list_listeners(const char *unit)

@@ -181,6 +181,7 @@ bool application_is_listening(const char *unit);
  *   alive      the keys of a monitor for the unit's containers, if they need one
  *   error      why the expected check has not passed, or ""
  *   fatal      that error shows that clients get no answer either
+ *   misaddressed  that error is an answer from another address than the floating IP
  *   busy       the unit was using the processor
  *   at_us      the boot time at which the step began
  */

@@ -578,6 +578,7 @@ static const struct {
 	{"check-standby", check_standby, true},
 	{"sync-standby", sync_standby, true},
 	{"accept-findings", accept_findings, true},
+	{"find-setting", setting_find_address, true},
 	{"describe", owner_describe, false},
 	{"read-file", sync_read_file, false},
 	{"describe-times", newer_read_times, false},

@@ -163,6 +163,11 @@ void manifest_for_each_line(const struct standby *s, const struct file_list *lis
 /* Sets `generated` of each file. */
 void generated_mark_files(const struct standby *s, const struct file_list *list);
 
+/* ---- setting.c ---- */
+
+/* The step that names the "setting", or else the file, which has the server's address; or "". */
+json_t *setting_find_address(const struct standby *s, const json_t *input);
+
 /* ---- standby.c ---- */
 
 enum finding_kind { FINDING_OBSTACLE, FINDING_DIFFERENCE, FINDING_NOTE };
