@@ -39,17 +39,29 @@ void service_print_local_directories(const struct service *s, FILE *out)
 		text_printf(out, "Each node keeps its own %s.\n", json_string_value(path));
 }
 
+/* Each unit on each node has its own list, and a search may precede the choice of the storage. */
+static bool is_listed_as_data(const struct service *s, const char *path)
+{
+	return string_array_contains(s->data, path) ||
+	       string_array_contains(field_get_array(s->plan, "mount_points"), path);
+}
+
 void service_print_writable_directories(const struct service *s, FILE *out)
 {
+	const char *path;
+
 	if (s->local_data || field_equals(s->plan, "protection", "clone"))
 		return;
-	for (size_t i = 0; i < json_array_size(s->writable); i++) {
-		const char *path = json_string_value(json_array_get(s->writable, i));
-
-		if (!string_array_contains(s->data, path))
+	for (size_t i = 0; (path = json_string_value(json_array_get(s->used, i))); i++)
+		if (!is_listed_as_data(s, path))
+			text_printf(
+				out,
+				"It has files in %s, which will not move with it. Check whether it needs them.\n",
+				path);
+	for (size_t i = 0; (path = json_string_value(json_array_get(s->writable, i))); i++)
+		if (!is_listed_as_data(s, path) && !string_array_contains(s->used, path))
 			text_printf(out, "It can also write to %s, which will not move with it.\n",
 				    path);
-	}
 	if (s->runs_as_root)
 		fputs("It has processes of root, which can write anywhere.\n", out);
 	fputs("The list of its data can be incomplete. The status will report other directories\n"

@@ -328,9 +328,18 @@ void service_check_nodes(struct service *s)
 
 /* ---- data ---- */
 
+static void add_paths(json_t *paths, const json_t *found, const char *key)
+{
+	const json_t *path;
+
+	field_each (path, found, key)
+		if (!string_array_contains(paths, json_string_value(path)))
+			(void)json_array_append_new(paths, json_deep_copy(path));
+}
+
 bool service_find_data(struct service *s, const char *node)
 {
-	const json_t *entry, *path;
+	const json_t *entry;
 
 	field_each (entry, s->resolved, "units") {
 		const json_t *found = service_run_step(
@@ -349,12 +358,9 @@ bool service_find_data(struct service *s, const char *node)
 				    "containers that have it",
 				    field_get_string(entry, "unit"),
 				    field_get_string(found, "restart_policy"));
-		field_each (path, found, "data")
-			if (!string_array_contains(s->data, json_string_value(path)))
-				(void)json_array_append_new(s->data, json_deep_copy(path));
-		field_each (path, found, "writable")
-			if (!string_array_contains(s->writable, json_string_value(path)))
-				(void)json_array_append_new(s->writable, json_deep_copy(path));
+		add_paths(s->data, found, "data");
+		add_paths(s->used, found, "used");
+		add_paths(s->writable, found, "writable");
 		s->runs_as_root |= field_get_bool(found, "runs_as_root");
 	}
 	return true;

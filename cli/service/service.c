@@ -132,8 +132,10 @@ static enum cli_exit print_json_result(const struct service *s, bool applied, co
 	for (size_t i = 0; i < sizeof internal / sizeof *internal; i++)
 		(void)json_object_del(result, internal[i]);
 	service_describe_migration(s, result);
-	if (s->writable)
+	if (s->writable) {
+		(void)json_object_set(result, "used_directories", s->used);
 		(void)json_object_set(result, "writable_directories", s->writable);
+	}
 	(void)json_object_update_new(result,
 				     json_pack("{s:s, s:b, s:s*, s:O*}", "unit", s->unit, "applied",
 					       applied, "node", node, "local_data", s->data));
@@ -284,6 +286,7 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 {
 	struct service s = {.cli = cli,
 			    .data = json_array(),
+			    .used = json_array(),
 			    .writable = json_array(),
 			    .instances = json_array()};
 	FILE *out = cli_progress_stream(cli);
@@ -294,6 +297,11 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 	service_make_plan(&s, "add-service");
 	if (field_get_bool(s.plan, "only_accepts"))
 		return accept_local_directories(&s, cli_has_option(args, "dry-run"));
+	if (field_get_bool(s.plan, "protected") && json_object_get(s.options, "local_directories"))
+		cli_usage_error(
+			cli,
+			"%s is already protected, so --local-data=DIR needs a command of its own",
+			s.unit);
 	if (s.migration) {
 		service_plan_migration(&s, args);
 		service_make_plan(&s, "add-service"); /* now with the directories */

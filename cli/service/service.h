@@ -41,6 +41,7 @@ struct service {
 	const char *running_on; /* the node whose running instance is kept, or NULL */
 	const char *advice;	/* from the application's profile, or NULL */
 	json_t *data;		/* the paths that stay behind when the service moves */
+	json_t *used;		/* further directories in which it has files */
 	json_t *writable;	/* further directories that its accounts can write */
 	bool runs_as_root;
 	/* Each unit on each node, as {"node", "unit", "launcher", "running", "disable", "stop"}. */

@@ -67,9 +67,11 @@ def c(use_cluster):
 def test_upload_is_reported_until_it_is_accepted(c):
     """Field case data-1."""
     uploads = '/var/www/site/uploads'
-    c.prepare('User=shop', f'install -d -o shop {uploads} /var/www/site/themes')
+    c.prepare('User=shop', f'install -d -o shop {uploads} /var/www/site/themes /var/cache/keys')
+    c.run('n2', 'install -o shop /etc/hostname /var/cache/keys')
     plan = c.add('--local-data=/var/www/site/themes/')
     assert f'It can also write to {uploads}, which will not move' in plan, plan
+    assert 'It has files in /var/cache/keys, which will not move' in plan, plan
     assert 'Each node keeps its own /var/www/site/themes.' in plan and 'incomplete' in plan, plan
 
     # As PHP does, the service receives the file elsewhere, and renames it.

@@ -385,7 +385,7 @@ static const char *find_data(void)
 {
 	json_auto_t *profile = node.profile ? parse_json(node.profile) : NULL;
 	struct application_data data = application_find_data(UNIT, profile, NULL);
-	json_auto_t *found = data.found, *writable = data.writable;
+	json_auto_t *found = data.found, *used = data.used, *writable = data.writable;
 
 	command_user = command_user ?: "";
 	return keep_until_exit(json_dumps(found, 0));

@@ -106,6 +106,7 @@ bool application_is_common_directory(const char *path);
 /* Arrays of directories, which the caller owns. */
 struct application_data {
 	json_t *found;	   /* The unit keeps data there. */
+	json_t *used;	   /* It has files there, which were not taken for data. */
 	json_t *writable;  /* further directories that one of its accounts can write */
 	bool runs_as_root; /* One of its processes does, or will. */
 };

@@ -23,6 +23,7 @@
 #define GROUPS_OF_ACCOUNT_MAX 64
 #define SURVEY_DEPTH_MAX      5
 #define SURVEY_ENTRIES_MAX    200000
+#define SAMPLE_ENTRIES_MAX    1000
 #define COMMAND_TIMEOUT_US    (20 * USEC_PER_SEC)
 #define UID_NOBODY	      65534
 #define ANONYMOUS_NAME_LENGTH 64
@@ -261,8 +262,26 @@ static bool is_accounted_for(const struct search *s, const char *path)
 	       relate_to_disks(s, path) == ON_DISK || cannot_stay_behind(s, path);
 }
 
+/* Such files were written before the observer could see it, as the keys of a signed zone are. */
+static bool has_files_of_service(const struct search *s, char *directory)
+{
+	FTS *walk =
+		fts_open((char *[]){directory, NULL}, FTS_PHYSICAL | FTS_NOCHDIR | FTS_XDEV, NULL);
+	const FTSENT *entry;
+	bool found = false;
+
+	for (size_t n = 0; walk && !found && n < SAMPLE_ENTRIES_MAX && (entry = fts_read(walk));
+	     n++)
+		found = entry->fts_info == FTS_F && entry->fts_statp->st_size > 0 &&
+			is_account_of_service(s, entry->fts_statp->st_uid) &&
+			!is_accounted_for(s, entry->fts_path);
+	if (walk)
+		(void)fts_close(walk);
+	return found;
+}
+
 /* Goes by owners and modes, and follows no link. */
-static json_t *list_writable_directories(const struct search *s)
+static void list_writable_directories(const struct search *s, struct application_data *ret)
 {
 	char *roots[] = {(char[]){"/var"},
 			 (char[]){"/srv"},
@@ -273,9 +292,10 @@ static json_t *list_writable_directories(const struct search *s)
 			 NULL};
 	FTS *walk =
 		s->n_uids ? fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR | FTS_NOSTAT, NULL) : NULL;
-	json_t *writable = check_alloc(json_array());
 	FTSENT *entry;
 
+	ret->writable = check_alloc(json_array());
+	ret->used = check_alloc(json_array());
 	for (size_t n = 0; walk && n < SURVEY_ENTRIES_MAX && (entry = fts_read(walk)); n++) {
 		const char *path = entry->fts_path;
 		struct stat st;
@@ -288,14 +308,16 @@ static json_t *list_writable_directories(const struct search *s)
 			(void)fts_set(walk, entry, FTS_SKIP);
 		} else if (is_account_of_service(s, st.st_uid) ||
 			   (st.st_mode & S_IWGRP && is_group_of_service(s, st.st_gid))) {
-			if (json_array_size(writable) < FINDINGS_MAX)
-				(void)json_array_append_new(writable, status_string_to_json(path));
+			json_t *list = has_files_of_service(s, entry->fts_path) ? ret->used
+										: ret->writable;
+
+			if (json_array_size(list) < FINDINGS_MAX)
+				(void)json_array_append_new(list, status_string_to_json(path));
 			(void)fts_set(walk, entry, FTS_SKIP);
 		}
 	}
 	if (walk)
 		(void)fts_close(walk);
-	return writable;
 }
 
 /* ---- processes ---- */
@@ -434,6 +456,7 @@ struct application_data application_find_data(const char *unit, const json_t *pr
 			   .exempt = exempt,
 			   .found = check_alloc(json_array()),
 			   .keeps_links = field_get_bool(input, "keep_links")};
+	struct application_data data;
 
 	(void)json_array_extend(exempt, json_object_get(input, "mount_points"));
 	(void)json_array_extend(exempt, json_object_get(input, "local_directories"));
@@ -449,7 +472,7 @@ struct application_data application_find_data(const char *unit, const json_t *pr
 			add_from_process(&s, (pid_t)json_integer_value(json_array_get(pids, i)));
 		add_from_accounts(&s);
 	}
-	return (struct application_data){.found = s.found,
-					 .writable = list_writable_directories(&s),
-					 .runs_as_root = s.runs_as_root};
+	data = (struct application_data){.found = s.found, .runs_as_root = s.runs_as_root};
+	list_writable_directories(&s, &data);
+	return data;
 }

@@ -155,9 +155,9 @@ static json_t *find_data(const char *unit, const json_t *profile, const json_t *
 {
 	struct application_data data = application_find_data(unit, profile, input);
 
-	return json_pack("{s:o, s:o, s:b, s:o*}", "data", data.found, "writable", data.writable,
-			 "runs_as_root", data.runs_as_root, "restart_policy",
-			 container_find_restart_policy(unit));
+	return json_pack("{s:o, s:o, s:o, s:b, s:o*}", "data", data.found, "used", data.used,
+			 "writable", data.writable, "runs_as_root", data.runs_as_root,
+			 "restart_policy", container_find_restart_policy(unit));
 }
 
 static json_t *describe_profile(const json_t *profile)
