@@ -18,7 +18,7 @@ class Application(NamedTuple):
     packages: str
     read: str  # without data: succeeds if the service works
     write: str = ''
-    data: tuple = ()
+    data: tuple = ()  # what `service add` finds
     client_packages: str = ''
     settings: str = ''  # an administrator's configuration, and what the profile's advice asks for
     contents: str = ''  # creates data on n1 alone, before the service is added
@@ -27,6 +27,8 @@ class Application(NamedTuple):
     units: str = ''  # if no profile names them
     signal: str = ''  # sends the signal $S to the server, if `systemctl kill` cannot
     has_check: bool = True
+    later: tuple = ()  # the further data that the status reports after a client's write
+    unsynced: bool = False  # like the key of a profile: a power cut loses the last record
 
 
 ZONE = r'''
@@ -34,6 +36,45 @@ printf '$TTL 60\n@ SOA a. a. 1 60 60 60 60\n@ NS a.\n' >/var/lib/bind/a.zone
 echo 'zone "a.test" { type primary; file "/var/lib/bind/a.zone"; allow-update { 10.0.0.3; }; };' \
     >>/etc/bind/named.conf.local
 '''
+# BIND creates the keys at its next start, in /var/cache/bind.
+SIGNED_ZONE = r'''
+printf '$TTL 60\n@ SOA a. a. 1 60 60 60 60\n@ NS a.\n' >/var/lib/bind/a.zone
+cat >>/etc/bind/named.conf.local <<END
+zone "a.test" { type primary; file "/var/lib/bind/a.zone"; allow-update { 10.0.0.3; };
+    dnssec-policy default; };
+END
+'''
+KEYS = f'dig +short +time=3 @{FIP} a.test DNSKEY | sort | grep .'
+WORDPRESS = f'''a2enmod proxy_fcgi; a2enconf php{PHP}-fpm
+sed -i 's,/var/www/html,/usr/share/wordpress\\nAlias /wp-content /var/lib/wordpress/wp-content,' \\
+    /etc/apache2/sites-available/000-default.conf
+printf '<Directory /var/lib/wordpress/wp-content>\\nRequire all granted\\n</Directory>\\n' \\
+    >/etc/apache2/conf-enabled/wordpress.conf
+cat >/etc/wordpress/config-default.php <<END
+<?php
+define('DB_NAME', 'a'); define('DB_USER', 'a'); define('DB_PASSWORD', 'word');
+define('DB_HOST', 'localhost'); define('WP_CONTENT_DIR', '/var/lib/wordpress/wp-content');
+define('WP_HTTP_BLOCK_EXTERNAL', true); define('DISABLE_WP_CRON', true);
+END'''
+INSTALL_WORDPRESS = f'''mariadb -e "create database a"
+mariadb -e "grant all on a.* to a@localhost identified by 'word'"
+curl --silent --header 'Host: {FIP}' 'http://localhost/wp-admin/install.php?step=2' \\
+    -d 'weblog_title=a&user_name=a&admin_password=word&admin_password2=word&admin_email=a@a.test' |
+    grep Success'''
+UPLOAD = f'''{CURL} http://{FIP}/xmlrpc.php -d "<methodCall><methodName>wp.uploadFile</methodName>
+<params><param><value>1</value></param><param><value>a</value></param>
+<param><value>word</value></param><param><value><struct>
+<member><name>name</name><value>$N.txt</value></member>
+<member><name>type</name><value>text/plain</value></member>
+<member><name>bits</name><value><base64>$(echo record$N | base64)</base64></value></member>
+</struct></value></param></params></methodCall>" | grep -om1 'http://[^<]*txt' >url$N'''
+EXIM = '''sed -i -e "s/^dc_local_interfaces=.*/dc_local_interfaces=''/" \\
+    -e "s/^dc_other_hostnames=.*/dc_other_hostnames=a.test/" /etc/exim4/update-exim4.conf.conf
+'''
+CUPS = '''sed -i -e 's/^Listen localhost:631/Port 631/' -e 's/^ *Order allow,deny/&\\nAllow all/' \\
+    /etc/cups/cupsd.conf
+echo DirtyCleanInterval 0 >>/etc/cups/cupsd.conf; echo SyncOnClose Yes >>/etc/cups/cups-files.conf
+systemctl restart cups; lpadmin -p a -v file:/dev/null; cupsaccept a'''
 KEA = f'''cat >/etc/kea/kea-dhcp4.conf <<END
 {{ "Dhcp4": {{ "interfaces-config": {{ "interfaces": [ "eth0/{FIP}" ] }},
   "lease-database": {{ "type": "memfile" }},
@@ -137,6 +178,47 @@ APPLICATIONS = {
         ('/var/lib/bind',),
         'bind9-dnsutils',
         ZONE,
+    ),
+    'bind9-signed': Application(
+        'bind9',
+        f'{KEYS} | cmp - keys; host -W 3 -t TXT $N.a.test {FIP} | grep descriptive',
+        rf'printf "server {FIP}\nzone a.test\nadd $N.a.test 60 TXT a\nsend\n" | nsupdate -t 5'
+        f'\n[ -s keys ] || {KEYS} >keys',
+        ('/var/cache/bind', '/var/lib/bind'),
+        'bind9-dnsutils',
+        SIGNED_ZONE,
+        units='bind9',
+    ),
+    'wordpress': Application(
+        f'--no-install-recommends wordpress apache2 php{PHP}-fpm php-xml mariadb-server',
+        f'{CURL} $(cat url$N) | grep record$N',
+        UPLOAD,
+        ('/var/lib/mysql',),
+        settings=WORDPRESS,
+        contents=INSTALL_WORDPRESS,
+        server_packages=f'wordpress apache2 php{PHP}-fpm',
+        units=f'apache2 php{PHP}-fpm mariadb',
+        later=('/var/lib/wordpress/wp-content',),
+        unsynced=True,
+    ),
+    'exim': Application(
+        'exim4-daemon-light',
+        'grep "^From $N@" /var/mail/a',
+        f'echo a | {CURL} smtp://{FIP} --mail-from $N@a.test --mail-rcpt a@a.test -T -',
+        ('/var/lib/exim4', '/var/spool/exim4'),
+        settings=f'{LOGIN}\n{EXIM}',
+        read_on_owner=True,
+        units='exim4',
+        later=('/var/mail',),
+    ),
+    # The printer is stopped, so the jobs stay in its queue.
+    'cups': Application(
+        '--no-install-recommends cups-daemon cups-client',
+        f'lpstat -h {FIP} -o a | grep "^$(cat job$N) "',
+        f'echo a | lp -h {FIP} -d a | grep -o "a-[0-9]*" >job$N',
+        ('/etc/cups', '/var/cache/cups', '/var/spool/cups'),
+        'cups-client',
+        CUPS,
     ),
     'unbound': Application(
         'unbound',

@@ -3,6 +3,7 @@
 them. The command is the one in docs/applications.md, and n3 runs each application's own client.
 """
 import json
+import os
 import re
 import runpy
 import time
@@ -26,6 +27,9 @@ groups = (
   { name = "other"; resources = ( { type = "fip"; name = "ip"; address = "10.0.0.99/24"; } ); } );
 '''
 FREEZE_REPORTED_S = 30
+WRITE_REPORTED_S = 60
+# A file counts after 10 s, and the observer looks every 5 s.
+WRITE_JUDGED_S = 20
 
 
 class Service:
@@ -59,6 +63,24 @@ class Service:
         print(output)
         assert ('The health check of' in output) == self.app.has_check, output
         self.owner = re.search(r'runs on (\S+), in group', output)[1]
+
+    def remove_data_from_profiles(self):
+        script = r"sed -i -E '/^\s*data(_command)? = /d' /usr/share/holdfast/profiles/*.conf"
+        for node in HOSTS:
+            self.c.run(node, script)
+
+    def list_reported(self):
+        """Returns the commands with which the status offers to move data, by directory."""
+        reasons = '\n'.join(self.c.status(self.owner)['verdict']['reasons'])
+        found = re.findall(r'(holdfast service add \S+ --data (\S+));', reasons)
+        return {directory: command for command, directory in found}
+
+    def follow(self, commands, options=''):
+        """Runs commands that move directories. `options` are for a group without storage."""
+        for command in commands:
+            print(self.c.run(self.owner, f'{command} --yes {options}'))
+            options = ''
+        self.settle()
 
     def standby(self):
         return HOSTS[self.owner == 'n1']
@@ -168,7 +190,7 @@ def trio(use_cluster):
 
 
 def test_enough_applications_have_a_check():
-    assert len(APPLICATIONS) == 23 and sum(app.has_check for app in APPLICATIONS.values()) >= 20
+    assert len(APPLICATIONS) == 27 and sum(app.has_check for app in APPLICATIONS.values()) >= 20
 
 
 @pytest.mark.parametrize('name', APPLICATIONS)
@@ -180,6 +202,9 @@ def test_application(pair, name):
         options = follow_disk_advice(s.expect_data_refusal())
     s.add(options)
     s.write()
+    if s.app.later:
+        c.wait('a report', lambda: set(s.list_reported()) >= set(s.app.later), WRITE_REPORTED_S)
+        s.follow(s.list_reported().values())
     s.move()
     c.wait_healthy()
     assert not s.count_alarms()
@@ -189,7 +214,7 @@ def test_application(pair, name):
         c.cut_power(s.owner, f'/var/lib/holdfast-data/{s.group}-disk')
     else:
         c.die(s.owner)
-    if 'unsynced' in PROFILES.get(name, {}):
+    if s.app.unsynced or 'unsynced' in PROFILES.get(name, {}):
         s.records.pop()
     failed, s.owner = s.owner, s.standby()
     c.wait_group(s.owner, s.group, current=[s.owner])
@@ -208,6 +233,48 @@ def test_application(pair, name):
     s.settle()
     if s.app.has_check:
         s.freeze()
+    assert {event['text'] for event in c.events('n1', 'data-unprotected')} == set(s.app.later)
+
+
+@pytest.mark.parametrize('name', [name for name, app in APPLICATIONS.items() if app.write])
+def test_data_are_found_without_the_profile(pair, name):
+    """Field cases data-1 and data-2. The administrator does only what the command and the status
+    ask for, and the client must then find its record on the other node."""
+    c, s, options = pair, Service(pair, name), ''
+    s.configure()
+    s.remove_data_from_profiles()
+    c.run('n1', f'mkfs.ext4 -q {DISK}')
+    plan = c.run('n1', f'{s.command} --dry-run || true')
+    if 'Choose one of these' in plan:
+        options = follow_disk_advice(plan)
+    s.add(options)
+    s.write()
+    time.sleep(WRITE_JUDGED_S)
+    mentioned = {event['text'] for event in c.events(s.owner, 'cache-assumed')}
+    mentioned.update(re.findall(r'It has files in (\S+),', plan))
+    reported = s.list_reported()
+    report(f'{name}: reported {sorted(reported)}, mentioned {sorted(mentioned)}')
+    # Only the administrator can know whether the application needs what it keeps in a cache.
+    needed = [path for path in mentioned if path in s.app.data and path.startswith('/var/cache/')]
+    advice = [f'holdfast service add {s.group} --data {path}' for path in needed]
+    s.follow([*reported.values(), *advice], '' if options else f'--disk {DISK}')
+    s.move()
+
+
+@pytest.mark.timeout(0)
+def test_idle_services_raise_no_warning(pair):
+    """Only the directories that the command finds are accepted. IDLE_MINUTES sets the duration."""
+    names = 'apache2', 'bind9', 'dovecot', 'mariadb', 'openldap', 'postfix', 'redis', 'samba'
+    for number, name in enumerate(names, 101):
+        s = Service(pair, name)
+        s.configure()
+        s.command = s.command.replace(FIP, f'10.0.0.{number}')
+        s.add(f'--local-data={",".join(s.app.data)}' if s.app.data else '')
+    for node in HOSTS:
+        pair.run(node, 'logrotate --force /etc/logrotate.conf')
+    time.sleep(max(60 * float(os.environ.get('IDLE_MINUTES') or 0), WRITE_JUDGED_S))
+    pair.wait_healthy()
+    assert not pair.events('n1', 'data-unprotected') and not pair.events('n1', 'cache-assumed')
 
 
 @pytest.mark.parametrize('name', ['nginx', 'unbound', 'postfix', 'mosquitto', 'memcached'])
