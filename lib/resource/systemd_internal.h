@@ -8,6 +8,7 @@
  * detects their failure.
  */
 
+#include "include/cluster.h"
 #include "lib/resource/systemd.h"
 #include "lib/util/time.h"
 
@@ -54,6 +55,12 @@ struct unit_operation {
 	char result[RESULT_SIZE];	/* result of the systemd job; "": the job has not ended */
 };
 
+/* A unit that is known to have a server process (G39b). */
+struct known_server {
+	uint64_t unit_hash; /* of its name; 0: none */
+	bool has_run;	    /* since Holdfast has last stopped it */
+};
+
 struct systemd {
 	struct systemd_config config;
 	sd_bus *bus; /* NULL: not connected */
@@ -62,6 +69,7 @@ struct systemd {
 	struct unit_operation *operations;
 	size_t n_operations;
 	struct unit_watch *watches;
+	struct known_server servers[RESOURCES_MAX]; /* by the number of the watch */
 	/* timer for reconnecting to systemd and resuming the unit watches */
 	sd_event_source *reconnect_timer;
 	/* While `bus` is systemd's own socket, this timer tries the system bus (G22c). */
@@ -118,5 +126,30 @@ void systemd_schedule_reconnect(struct systemd *systemd);
 /* Performs that reconnection now. */
 void systemd_reconnect(struct systemd *systemd);
 void systemd_unwatch_all(struct systemd *systemd);
+
+/* ---- systemd_exit.c ---- */
+
+enum unit_phase { PHASE_OTHER, PHASE_RUNNING, PHASE_EXITED };
+
+/* The caller sets the fields up to `userdata`, and zeroes the others. */
+struct exit_watch {
+	struct systemd *systemd;
+	const char *unit;
+	uint16_t number;
+	/* Called, possibly repeatedly, when the server has exited. It may free this object. */
+	void (*on_exit)(void *userdata);
+	void *userdata;
+	sd_bus_slot *call, *type_call;
+	sd_event_source *timer;
+	enum unit_phase phase;
+	bool has_lasted; /* `timer` has expired in this phase */
+};
+
+/* Call this whenever the state of the unit may have changed. */
+void exit_watch_update(struct exit_watch *watch);
+/* Cancels the pending calls and the timer. */
+void exit_watch_cancel(struct exit_watch *watch);
+/* Call this when Holdfast stops the unit. */
+void exit_watch_note_stop(const struct exit_watch *watch);
 
 #endif

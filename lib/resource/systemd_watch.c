@@ -39,6 +39,7 @@ struct unit_watch {
 	ha_time active_since, restarts_since;
 	char failure[24]; /* systemd's result of a failure that is not yet reported, or "" */
 	enum unit_life life;
+	struct exit_watch exit;
 };
 
 /*
@@ -81,6 +82,14 @@ static void report_unit_lost(struct unit_watch *watch, const char *how)
 		       watch->unit);
 	(void)snprintf(text, sizeof text, "%.70s is %s", watch->unit, how);
 	watch->systemd->config.lost(watch->unit, text, watch->systemd->config.userdata);
+}
+
+static void on_server_exit(void *userdata)
+{
+	struct unit_watch *watch = userdata;
+
+	watch->life = LIFE_ENDED_BY_ITSELF;
+	report_unit_lost(watch, "active, but has no process left");
 }
 
 /*
@@ -144,6 +153,7 @@ static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error
 	const char *state = systemd_read_string_reply(m);
 
 	watch->call = sd_bus_slot_unref(watch->call);
+	exit_watch_update(&watch->exit);
 	if (systemd_has_pending_operation(systemd, watch->unit))
 		watch->failure[0] = '\0';
 	if (state && systemd_is_running(state) && watch->life != LIFE_HAS_JOB)
@@ -250,6 +260,7 @@ static int subscribe_to_unit(struct unit_watch *watch)
 	watch->signals = sd_bus_slot_unref(watch->signals);
 	watch->call = sd_bus_slot_unref(watch->call);
 	watch->substate_call = sd_bus_slot_unref(watch->substate_call);
+	exit_watch_cancel(&watch->exit);
 	if (r >= 0)
 		r = sd_bus_match_signal_async(watch->systemd->bus, &watch->signals, MANAGER_NAME,
 					      path, "org.freedesktop.DBus.Properties",
@@ -290,7 +301,7 @@ void systemd_schedule_reconnect(struct systemd *systemd)
 		log_err("out of memory; cannot watch systemd units");
 }
 
-void systemd_unwatch_unit(struct systemd *systemd, uint16_t number)
+static void remove_watch(struct systemd *systemd, uint16_t number)
 {
 	struct unit_watch **at = &systemd->watches, *watch;
 
@@ -305,8 +316,17 @@ void systemd_unwatch_unit(struct systemd *systemd, uint16_t number)
 	sd_bus_slot_unref(watch->substate_call);
 	sd_event_source_disable_unref(watch->timer);
 	sd_event_source_disable_unref(watch->restart_loop_timer);
+	exit_watch_cancel(&watch->exit);
 	free(watch->unit);
 	free(watch);
+}
+
+void systemd_unwatch_unit(struct systemd *systemd, uint16_t number)
+{
+	for (const struct unit_watch *watch = systemd->watches; watch; watch = watch->next)
+		if (watch->number == number)
+			exit_watch_note_stop(&watch->exit);
+	remove_watch(systemd, number);
 }
 
 bool systemd_unit_ended_by_itself(const struct systemd *systemd, uint16_t number)
@@ -329,7 +349,7 @@ void systemd_watch_unit(struct systemd *systemd, uint16_t number, const char *un
 	struct unit_watch *watch = calloc(1, sizeof *watch);
 	bool ended_by_itself = systemd_unit_ended_by_itself(systemd, number);
 
-	systemd_unwatch_unit(systemd, number);
+	remove_watch(systemd, number);
 	if (!watch || !(watch->unit = strdup(unit))) {
 		log_err("out of memory; cannot watch %s", unit);
 		free(watch);
@@ -337,6 +357,11 @@ void systemd_watch_unit(struct systemd *systemd, uint16_t number, const char *un
 	}
 	watch->systemd = systemd;
 	watch->number = number;
+	watch->exit = (struct exit_watch){.systemd = systemd,
+					  .unit = watch->unit,
+					  .number = number,
+					  .on_exit = on_server_exit,
+					  .userdata = watch};
 	watch->active_since = watch->restarts_since = HA_TIME_NEVER;
 	watch->next = systemd->watches;
 	systemd->watches = watch;

@@ -154,7 +154,7 @@ static bool is_unconfigured(const char *package)
 	return false;
 }
 
-/* Returns the name of the package that has installed the unit file, or NULL. */
+/* Returns the name of the package that has installed the unit file or init script, or NULL. */
 static char *find_package(struct unit *u)
 {
 	const char *file = strrchr(get_property(u, UNIT_INTERFACE, "FragmentPath"), '/');
@@ -162,6 +162,9 @@ static char *find_package(struct unit *u)
 
 	/* With a merged /usr, dpkg and systemd may know the file by different paths. */
 	(void)snprintf(pattern, sizeof pattern, "*/systemd/system%s", file ?: "/");
+	file = get_property(u, UNIT_INTERFACE, "SourcePath");
+	if (strstr(file, "/init.d/"))
+		(void)snprintf(pattern, sizeof pattern, "%s", file);
 	const char *found = query_packages("-S", pattern, NULL);
 	return *found ? strndup(found, strcspn(found, ":, ")) : NULL;
 }
@@ -183,6 +186,12 @@ static bool stays_stopped(struct unit *u)
 	return !has_job(u) && systemd_is_stopped(get_property(u, UNIT_INTERFACE, "ActiveState"));
 }
 
+static bool has_lost_server(struct unit *u)
+{
+	return property_is(u, "SubState", "exited") &&
+	       strcmp(get_property(u, SERVICE_INTERFACE, "Type"), "oneshot") != 0;
+}
+
 static int await_upgrade(const char *name, bool ended_by_itself)
 {
 	_cleanup_close_ int lock = open(PACKAGE_LOCK, O_RDONLY | O_CLOEXEC);
@@ -193,6 +202,14 @@ static int await_upgrade(const char *name, bool ended_by_itself)
 	if (!unit_open(name, &u))
 		return UNIT_JOB_NOTHING;
 	for (;; (void)usleep(UPGRADE_POLL_US)) {
+		/* A start would do nothing to such a unit, so the usual recovery follows (G39b). */
+		if (ended_by_itself && has_lost_server(&u)) {
+			package = package ?: find_package(&u);
+			if (!package || !unit_package_manager_runs(lock) ||
+			    !is_unconfigured(package))
+				return UNIT_JOB_NOTHING;
+			continue;
+		}
 		const char *state = get_property(&u, UNIT_INTERFACE, "ActiveState");
 		bool stopped = systemd_is_stopped(state), failed = strcmp(state, "failed") == 0;
 

@@ -50,6 +50,7 @@ struct fixture {
 	enum job_behaviour behaviour;
 	unsigned int jobs, cancelled, subscribed;
 	const char *state, *detail; /* ActiveState, SubState */
+	const char *type;	    /* Type=, or NULL */
 	bool start_limit_hit;	    /* the unit has hit its start rate limit */
 	unsigned int completions;
 	uint32_t operation;
@@ -214,6 +215,8 @@ static int on_call(sd_bus_message *m, void *userdata, sd_bus_error *)
 			return sd_bus_reply_method_return(m, "v", "s", w->cgroup);
 		if (w->part_state && strcmp(property, "ConsistsOf") == 0)
 			return sd_bus_reply_method_return(m, "v", "as", 1, PART);
+		if (strcmp(property, "Type") == 0)
+			return sd_bus_reply_method_return(m, "v", "s", w->type);
 		if (strcmp(property, "IPEgressFilterPath") == 0)
 			return sd_bus_reply_method_return(m, "v", "as", !!w->program, w->program);
 		if (strcmp(property, "ConsistsOf") == 0 || strcmp(property, "Triggers") == 0)
@@ -491,6 +494,42 @@ UNIT_TEST(unit_that_stops_itself_is_lost)
 	systemd_unwatch_unit(w->systemd, 5);
 	stay_in_state(w, "inactive", 1000);
 	assert_int_equal(w->lost, 1);
+}
+
+static void stay_active(struct fixture *w, const char *detail, uint64_t ms)
+{
+	w->detail = detail;
+	enter_state(w, "active");
+	stay_in_state(w, "active", ms);
+}
+
+/* G39b */
+UNIT_TEST(server_that_remains_active_after_its_exit_is_lost)
+{
+	w->type = "simple";
+	systemd_watch_unit(w->systemd, 5, UNIT);
+	run_operation(w, false, RESOURCE_RESULT_OK);
+	stay_active(w, "running", 2300);
+	stay_active(w, "exited", 800);
+	w->type = "forking";
+	stay_active(w, "running", 0); /* a helper of the start command */
+	stay_active(w, "exited", 800);
+	assert_int_equal(w->lost, 0);
+
+	stay_active(w, "running", 2300);
+	systemd_watch_unit(w->systemd, 5, UNIT); /* as a probe does */
+	w->detail = "exited";
+	for (unsigned int starts = 0; starts < 2; starts++) {
+		w->lost = 0;
+		UNTIL (w->lost)
+			run_loop_once(w, 100);
+		assert_true(systemd_unit_ended_by_itself(w->systemd, 5));
+		systemd_unwatch_unit(w->systemd, 5);
+		systemd_watch_unit(w->systemd, 5, UNIT);
+	}
+	w->lost = 0;
+	stay_active(w, "exited", 800);
+	assert_int_equal(w->lost, 0);
 }
 
 /*
