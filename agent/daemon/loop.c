@@ -123,7 +123,12 @@ static void execute_resource_action(struct agent *agent, const struct core_actio
 		.resource_done = {.operation = action->resource.operation,
 				  .result = RESOURCE_RESULT_FAILED,
 				  .text = "the node lost quorum before the resource started"}};
+	const struct resource_config *resource =
+		&agent->ctx.config->resources[action->resource.resource];
 
+	if (action->type == CORE_ACTION_RESOURCE_START && !resource->type->is_address)
+		standby_units_lower_group(&agent->prereqs.standby_units, agent->ctx.config,
+					  resource->group);
 	if (action->type == CORE_ACTION_RESOURCE_START &&
 	    !ha_time_before(clock_boottime(), agent->bpf.lease_until))
 		event_queue_push(&agent->queue, &too_late);

@@ -591,6 +591,8 @@ struct agent *agent_free(struct agent *agent)
 	path_monitor_destroy(&agent->prereqs.storage);
 	agent->volumes = volumes_free(agent->volumes, agent->left);
 	agent->databases = databases_free(agent->databases);
+	if (agent->prereqs.standby_units.is_current)
+		standby_units_lower_all(&agent->prereqs.standby_units, agent->ctx.config);
 	agent->resources = resources_free(agent->resources);
 	agent->ctx.jobs = proc_jobs_free(agent->ctx.jobs);
 	agent->ctx.worker = proc_jobs_free(agent->ctx.worker);

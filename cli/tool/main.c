@@ -32,6 +32,7 @@ static const struct {
 	{"complete-service", service_plan_main},
 	{"unit", unit_step_main},
 	{"containers", container_check_main},
+	{"copy-stamp", timer_copy_stamp_main},
 	{"copy", migrate_copy_main},
 	{"observe", observer_main},
 };

@@ -70,6 +70,12 @@ struct systemd *systemd_free(struct systemd *systemd);
 _must_check_ int systemd_start_stop_unit(struct systemd *systemd, uint32_t operation,
 					 const char *unit, bool stop);
 
+/*
+ * If `unit` is a timer, makes its next start wait until its stamp has been fetched from the other
+ * nodes through the daemon's `socket` (G39d). A failure is only logged.
+ */
+void systemd_prepare_timer(struct systemd *systemd, const char *unit, const char *socket);
+
 /* The `flags` of an isolated unit. */
 #define SYSTEMD_PRIVATE_MOUNTS 1U /* The unit gets its own mount namespace (K24). */
 #define SYSTEMD_BEST_EFFORT    2U /* It keeps all socket families, and may lack the filter (K26). */

@@ -125,6 +125,9 @@ static int start_stop_unit(const struct resource_command *cmd)
 	const char *unit = get_unit(cmd->config);
 
 	update_unit_watch(cmd);
+	if (!cmd->stop && !cmd->config->everywhere)
+		systemd_prepare_timer(cmd->state, unit,
+				      resources_get_context(cmd->resources)->config->socket_path);
 	/* systemd would fail the start if the drop-in named a filter that is missing (K26). */
 	if (!cmd->stop && !cmd->lease_filter && cmd->config->best_effort_isolation)
 		systemd_end_isolation(cmd->state, unit);

@@ -175,6 +175,7 @@ static bool is_allowed_in_dry_run(const char *method, const json_t *parameters)
 		{"UnitStep", "step", "list-guards"},
 		{"UnitStep", "step", "describe-profile"},
 		{"UnitStep", "step", "find-setting"},
+		{"UnitStep", "step", "describe-timer"},
 		{"DatabaseStep", "step", "check-primary"},
 		{"DatabaseStep", "step", "check-standby"},
 		{"ScriptRun", "script", "keepalived-status"},

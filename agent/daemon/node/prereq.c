@@ -531,6 +531,7 @@ void prereq_check_all(struct prereqs *prereqs)
 	restart_check_start_if_due(&prereqs->restart, now);
 	standby_check_start_if_due(&prereqs->standby, now);
 	observer_client_update(&prereqs->observer, now);
+	standby_units_update(&prereqs->standby_units, prereqs->ctx, now);
 	path_monitor_update(&prereqs->storage, now);
 	conflicts_scan_local(&prereqs->conflicts);
 	for (uint16_t g = 0; g < prereqs->ctx->config->n_groups; g++)
@@ -568,6 +569,7 @@ void prereq_reset_for_reload(struct prereqs *prereqs)
 	failed_start_reload(&prereqs->failed_starts, prereqs->ctx->config);
 	standby_check_reload(&prereqs->standby);
 	observer_client_reload(&prereqs->observer);
+	standby_units_lower_all(&prereqs->standby_units, prereqs->ctx->config);
 	conflicts_reload(&prereqs->conflicts);
 	path_monitor_reload(&prereqs->storage);
 	memset(prereqs->scan.text, 0, sizeof prereqs->scan.text);

@@ -15,6 +15,7 @@
 #include "agent/daemon/node/prereq_client.h"
 #include "agent/daemon/node/restart_check.h"
 #include "agent/daemon/node/standby_check.h"
+#include "agent/daemon/node/standby_units.h"
 #include "agent/daemon/storage/path_monitor.h"
 #include "include/ipc/monitor.h"
 #include "include/ipc/status_shm.h"
@@ -43,6 +44,7 @@ struct prereqs {
 	struct restart_check restart;
 	struct standby_check standby;
 	struct observer_client observer;
+	struct standby_units standby_units;
 	struct failed_starts failed_starts;
 	struct path_monitor storage;
 	struct address_conflicts conflicts;

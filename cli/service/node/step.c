@@ -2,6 +2,7 @@
 /* The steps of `holdfast service add` that holdfastd runs on each node (method UnitStep). */
 #include "lib/resource/isolation.h"
 #include "cli/service/node/standby.h"
+#include "cli/service/node/start.h"
 #include "lib/proc/cgroup.h"
 
 #include <errno.h>
@@ -192,6 +193,8 @@ static json_t *run_step(const json_t *parameters)
 	if (strcmp(step, "start") == 0 || strcmp(step, "stop") == 0 ||
 	    strcmp(step, "enable") == 0 || strcmp(step, "disable") == 0)
 		return change_unit(unit, step, field_get_bool(input, "alone"));
+	if (strcmp(step, "describe-timer") == 0)
+		return json_pack("{s:I}", "stamp_us", (json_int_t)timer_read_stamp_us(unit));
 	if (standby_has_step(step))
 		return standby_run_step(unit, step, parameters);
 	profile = profile_find(unit, false);

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_CLI_SERVICE_NODE_START_H
+#define HF_CLI_SERVICE_NODE_START_H
+
+/*
+ * Prepares the units of a service for their start by the cluster (docs/design/applications.md, "The
+ * start"). These functions call step_fail() on an error.
+ */
+
+#include "cli/service/node/application.h"
+
+/* ---- claim.c ---- */
+
+/*
+ * Gives the unit aliases that `systemctl disable` does not remove, makes its sockets stop with it,
+ * and subjects both to the start barrier in `run_directory` (G39c). A repetition changes nothing.
+ */
+void unit_claim(const char *unit, const char *run_directory);
+/* Undoes unit_claim(), also in part. */
+void unit_release(const char *unit);
+
+/* ---- order.c ---- */
+
+/*
+ * Completes the "depends" of each entry of `units`, and sorts the entries by their start. An entry
+ * also has the "unit", and the index of the command's "argument" that it belongs to. `address` is
+ * the floating IP, or "". Returns whether a running unit has shown that it listens on that address.
+ */
+bool unit_order_starts(json_t *units, const char *address);
+
+/* ---- timer.c ---- */
+
+/* Returns when the persistent timer has last elapsed on this node, in Unix time, or 0. */
+uint64_t timer_read_stamp_us(const char *unit);
+
+#endif
