@@ -223,6 +223,7 @@ static const struct cli_option service_add_options[] = {
 	{"check", 0, "CHECK", "health check: a URL, a protocol such as smtp:587, or none"},
 	{"isolate", 0, NULL, "have the kernel cut the service off when its node loses quorum"},
 	{"no-isolate", 0, NULL, "protect the service by the watchdog or fencing alone"},
+	{"no-restart", 0, NULL, "adopt a running instance without testing its start"},
 	{"clone", 0, NULL, "run a stateless service on all nodes, and move only its address"},
 	{"dry-run", 0, NULL, "check all nodes and show the plan without changing anything"},
 	{"timeout", 0, "TIME", "stop waiting for the start after TIME (default 5m)"},

@@ -25,10 +25,25 @@ static void report_silent_node(struct service *s, const char *node, const char *
 		    unit);
 }
 
+/* Only a node on which the service runs can tell which of the units listens. */
+static bool knows_more(const struct service *s, const json_t *resolved)
+{
+	size_t known = json_array_size(field_get_array(s->resolved, "units"));
+	size_t found = json_array_size(field_get_array(resolved, "units"));
+	bool saw_listener = field_get_bool(resolved, "saw_listener");
+
+	if (found > known)
+		return true;
+	if (found == known && saw_listener != field_get_bool(s->resolved, "saw_listener"))
+		return saw_listener;
+	return field_equals(s->resolved, "main", s->name);
+}
+
 /* Each node is asked, because an alias or a part can differ between them. */
 void service_resolve_units(struct service *s, json_t *names)
 {
 	const json_t *status = call_get_status(s->cli), *node;
+	const char *address = field_get_string(s->options, "address");
 
 	field_each (node, status, "nodes") {
 		const char *name = field_get_string(node, "name");
@@ -37,13 +52,11 @@ void service_resolve_units(struct service *s, json_t *names)
 		if (!field_get_bool(node, "can_host"))
 			continue;
 		resolved = service_run_step(s, name, s->name, "resolve",
-					    json_pack("{s:O}", "units", names));
+					    json_pack("{s:O, s:s#}", "units", names, "address",
+						      address, (int)strcspn(address, "/")));
 		if (!resolved)
 			report_silent_node(s, name, s->name);
-		else if (!s->resolved ||
-			 json_array_size(field_get_array(resolved, "units")) >
-				 json_array_size(field_get_array(s->resolved, "units")) ||
-			 field_equals(s->resolved, "main", s->name))
+		else if (!s->resolved || knows_more(s, resolved))
 			s->resolved = resolved;
 	}
 	if (s->problems || !s->resolved)
@@ -187,6 +200,11 @@ static void inspect_node(struct service *s, const char *node)
 		if (is_listed(s, node) && !field_get_bool(s->plan, "protected"))
 			check_unit(s, node, unit, state);
 		add_instance(s, node, unit, state, false);
+		/* Version 0.10.0 lacks the step. */
+		if (is_listed(s, node) && field_get_bool(state, "can_claim"))
+			(void)json_object_set_new(
+				json_array_get(s->instances, json_array_size(s->instances) - 1),
+				"claim", json_true());
 	}
 	if (is_listed(s, node) && !service_find_data(s, node))
 		report_silent_node(s, node, s->unit);
@@ -466,7 +484,7 @@ bool service_prepare_nodes(struct service *s)
 	json_t *instance;
 	size_t i;
 
-	if (!change_all_instances(s, "disable"))
+	if (!change_all_instances(s, "claim") || !change_all_instances(s, "disable"))
 		return false;
 	json_array_foreach (s->instances, i, instance) {
 		if (field_get_bool(instance, "disable") && is_still_started(s, instance))
@@ -492,6 +510,8 @@ void service_restore_nodes(const struct service *s)
 	size_t i;
 
 	json_array_foreach (s->instances, i, instance) {
+		if (field_get_bool(instance, "claim"))
+			restore_instance(s, instance, "release");
 		if (field_get_bool(instance, "disable"))
 			restore_instance(s, instance, "enable");
 		if (!field_get_bool(instance, "running"))
@@ -505,5 +525,21 @@ void service_restore_nodes(const struct service *s)
 				field_get_string(instance, "node"));
 		else
 			restore_instance(s, instance, "start");
+	}
+}
+
+/* The files that remain on a node that is down or has version 0.10.0 prevent no start. */
+void service_release_units(const struct service *s)
+{
+	struct cli quiet = cli_copy_quiet(s->cli);
+	const struct service asking = {.cli = &quiet};
+	const json_t *status = call_get_status(&quiet), *node, *unit;
+
+	field_each (node, status, "nodes") {
+		if (!field_get_bool(node, "can_host") || field_equals(node, "status", "Offline"))
+			continue;
+		field_each (unit, s->plan, "units")
+			(void)service_run_step(&asking, field_get_string(node, "name"),
+					       json_string_value(unit), "release", NULL);
 	}
 }

@@ -199,10 +199,7 @@ static void print_plan(const struct service *s, FILE *out)
 				    ? " (the cluster waits for watchdogs)"
 				    : "",
 			    clone ? "" : ", plus the time that the service needs to start");
-	if (s->running_on)
-		text_printf(out, "It runs on %s, and %s.\n", s->running_on,
-			    service_needs_restart(s) ? "will be restarted once to isolate it"
-						     : "will be adopted there");
+	service_print_start(s, out);
 	field_each (entry, s->resolved, "units")
 		if (!field_equals(entry, "unit", s->unit))
 			text_printf(out, "%s will move with it.\n",
@@ -248,6 +245,7 @@ static void read_add_options(struct service *s, const struct cli_args *args)
 	bool isolate = cli_has_option(args, "isolate"), clone = cli_has_option(args, "clone");
 
 	s->mount_point = cli_option_value(args, "mount-point");
+	s->declines_restart = cli_has_option(args, "no-restart");
 	s->timeout_us = cli_option_duration_us(s->cli, args, "timeout", START_TIMEOUT_US);
 	if (s->mount_point && !disk)
 		cli_usage_error(s->cli, "--mount-point needs --disk");
@@ -319,6 +317,7 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 	if (s.local_data)
 		(void)json_object_set_new(s.options, "local_data", json_true());
 	service_make_compatible_plan(&s, "add-service"); /* now with these keys */
+	service_check_declined_restart(&s);
 	validate_plan(&s);
 	offer_protection(&s, args);
 	print_plan(&s, out);
@@ -335,6 +334,7 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 	else if (preparations || (s.joins_group && cli->interactive))
 		confirm_unless_yes(cli, args, "Add %s", s.unit);
 	service_carry_out_plan(&s);
+	service_print_untested_start(&s, out);
 	if (cli->json)
 		return print_json_result(&s, true, s.node);
 	text_printf(cli->out, "%s runs on %s, in group %s.\n", s.unit, s.node,
@@ -434,6 +434,7 @@ enum cli_exit cli_service_remove(struct cli *cli, const struct cli_args *args)
 	if (!dry_run) {
 		confirm_unless_yes(cli, args, "Remove %s", s.unit);
 		apply_removal(&s);
+		service_release_units(&s);
 	}
 	if (cli->json)
 		return print_json_result(&s, !dry_run, NULL);

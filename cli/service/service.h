@@ -48,9 +48,10 @@ struct service {
 	json_t *instances;
 	unsigned int problems;
 
-	ha_time began;	     /* when the command began to change the nodes */
-	uint64_t timeout_us; /* for the start */
-	const char *node;    /* where the service has started, or NULL */
+	ha_time began;	       /* when the command began to change the nodes */
+	uint64_t timeout_us;   /* for the start */
+	const char *node;      /* where the service has started, or NULL */
+	bool declines_restart; /* --no-restart */
 	bool interrupted;
 	bool stopped_group; /* A protected service was stopped to move its data. */
 	char failure[SERVICE_LINE_SIZE];
@@ -118,6 +119,8 @@ size_t service_print_preparations(const struct service *s, FILE *out);
 bool service_prepare_nodes(struct service *s);
 /* Enables and starts what was enabled and ran before. The cluster must not manage the units. */
 void service_restore_nodes(const struct service *s);
+/* Removes the files that service_prepare_nodes() has written for the "units" of the plan. */
+void service_release_units(const struct service *s);
 bool service_group_has_leak(const struct service *s, const json_t *status);
 
 /* ---- local_data.c ---- */
@@ -146,9 +149,20 @@ void service_choose_mount_options(const struct service *s);
 /* Prints the limits in those profiles, and the options that a disk of the group lacks. */
 void service_print_limits(const struct service *s, FILE *out);
 
-/* ---- start.c ---- */
+/* ---- restart.c ---- */
 
 bool service_needs_restart(const struct service *s);
+/* Exits if --no-restart contradicts the plan. */
+void service_check_declined_restart(const struct service *s);
+/* Prints whether the service will be restarted, and the order of its units. */
+void service_print_start(const struct service *s, FILE *out);
+/* Says what --no-restart has left untested. */
+void service_print_untested_start(const struct service *s, FILE *out);
+/* Restarts each unit once. Returns false after printing the error. */
+bool service_restart_units(const struct service *s);
+
+/* ---- start.c ---- */
+
 /* Carries out the plan until the service answers. Undoes all changes and exits on a failure. */
 void service_carry_out_plan(struct service *s);
 

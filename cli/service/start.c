@@ -25,11 +25,6 @@
 /* Stores why the addition has failed, and evaluates to false. */
 #define fail(s, ...) ((void)snprintf((s)->failure, sizeof(s)->failure, __VA_ARGS__), false)
 
-bool service_needs_restart(const struct service *s)
-{
-	return s->running_on && service_relies_on_isolation(s);
-}
-
 /* Returns false if the command was interrupted. */
 static bool pause_or_time_out(struct service *s, int ms)
 {
@@ -342,24 +337,6 @@ static bool keeps_no_unaccepted_data(struct service *s)
 	return fail(s, "its data would stay behind");
 }
 
-/* The filter is attached already, but the socket restrictions need new processes. */
-static bool restart_units(struct service *s)
-{
-	const json_t *resources = field_get_object(s->plan, "resources"), *entry;
-
-	field_each (entry, s->resolved, "units") {
-		const char *resource = field_get_string(resources, field_get_string(entry, "unit"));
-
-		/* The restart of a unit includes those that depend on it. */
-		if (!json_array_size(field_get_array(entry, "depends")) &&
-		    !service_run_command(s->cli,
-					 (const char *[]){"resource", "restart", resource, NULL},
-					 s->cli->err))
-			return fail(s, "the restart has failed");
-	}
-	return true;
-}
-
 /*
  * Returns the part of the start that shows how busy the host was, and not how slow the service is:
  * the time outside systemd's job, and the unit's wait for a processor.
@@ -381,8 +358,8 @@ static json_int_t measure_contention_us(const struct service *s, const struct st
  */
 static bool follow_start(struct service *s, json_int_t since)
 {
-	bool started = service_needs_restart(s) ||
-		       (!s->running_on && !field_equals(s->plan, "protection", "clone"));
+	bool started = !field_equals(s->plan, "protection", "clone") &&
+		       (service_needs_restart(s) || !s->running_on);
 	struct answers answers = {.checks = json_object(), .container_checks = json_object()};
 	struct start_times t = {0};
 	ha_time settled_at;
@@ -391,8 +368,8 @@ static bool follow_start(struct service *s, json_int_t since)
 		return false;
 	if (service_needs_restart(s)) {
 		since = get_last_event_number(s->cli);
-		if (!restart_units(s))
-			return false;
+		if (!service_restart_units(s))
+			return fail(s, "the restart has failed");
 	}
 	if (!wait_for_monitor(s, since, started, &t))
 		return false;
@@ -525,6 +502,8 @@ static void print_checks(const struct service *s, FILE *out)
 		const char *unit = field_get_string(entry, "unit");
 		const json_t *check = json_object_get(checks, unit);
 
+		if (strcmp(strrchr(unit, '.') ?: "", ".timer") == 0)
+			continue;
 		if (json_object_get(field_get_object(s->options, "container_checks"), unit))
 			text_printf(out, "A monitor checks that the containers of %s run.\n", unit);
 		if (field_equals(check, "type", "script"))

@@ -87,7 +87,7 @@ int unit_step_main(int argc, char **argv);
  * has ended with an error. Monitors in users' configurations call it, so it must stay compatible.
  */
 int container_check_main(int argc, char **argv);
-/* `copy-stamp SOCKET UNIT` advances the stamp of a timer to the newest one in the cluster (G39d). */
+/* `copy-stamp SOCKET UNIT` advances the stamp of a timer to that of the other nodes (G39d). */
 int timer_copy_stamp_main(int argc, char **argv);
 /*
  * `copy` copies a directory to a disk or volume, or deletes that copy. $COPY has the input of the

@@ -49,7 +49,8 @@ void systemd_prepare_timer(struct systemd *systemd, const char *unit, const char
 			"Type", "s", "oneshot",
 			"CollectMode", "s", "inactive-or-failed",
 			"TimeoutStartUSec", "t", (uint64_t)COPY_TIMEOUT_US,
-			"ExecStart", "a(sasb)", 1, program, 4, program, "copy-stamp", socket, unit, false,
+			"ExecStart", "a(sasb)", 1, program,
+				4, program, "copy-stamp", socket, unit, false,
 			0);
 	/* clang-format on */
 	if (r < 0)

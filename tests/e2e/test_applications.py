@@ -10,7 +10,7 @@ import time
 
 import pytest
 
-from applications import APPLICATIONS, COMPOSE, FIP, MEMCACHED, PHP
+from applications import APPLICATIONS, COMPOSE, FIP, MEMCACHED, PHP, Application
 from lib import TOP, report
 from machines import CONFIG, StockMachines
 from test_service import CLUSTER
@@ -290,6 +290,24 @@ def test_isolation(trio, name):
     assert not s.count_alarms()
     if s.app.has_check:
         s.freeze()
+
+
+def test_rsyslog_starts_after_a_reboot_of_the_standby(pair):
+    """Field case data-4."""
+    listen = 'module(load="imtcp") input(type="imtcp" port="514")'
+    settings = f"echo '{listen}' >/etc/rsyslog.d/a.conf"
+    read = f'logger --tcp --server {FIP} --port 514 record'
+    s = Service(pair, 'rsyslog', Application('rsyslog', read, settings=settings, units='rsyslog'))
+    s.configure()
+    pair.run('n1', f'{s.command} --local-data --check none')
+    s.settle()
+    pair.die(s.standby())
+    pair.boot(s.standby())
+    s.settle()
+    s.check_standby()
+    s.move()
+    pair.run(s.standby(), 'logger record; systemctl is-active rsyslog syslog.socket', status=3)
+    pair.wait_for(s.owner, 'logger local-record; grep local-record /var/log/syslog')
 
 
 def test_server_without_clients_is_refused(trio):

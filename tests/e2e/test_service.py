@@ -230,7 +230,7 @@ def test_first_watchdog_service_needs_no_cluster_stop(use_cluster):
     c.install_unit()
     c.run('n2', 'systemctl start app')
     before, starts = c.main_pid('n2'), len(c.events('n3', 'group-online'))
-    output = c.run('n1', ADD)
+    output = c.run('n1', f'{ADD} --no-restart')
     assert 'the watchdog resets' in output and 'will be adopted' in output, output
     assert c.main_pid('n2') == before
     c.wait_healthy()

@@ -154,7 +154,7 @@ def test_mariadb_keeps_the_rows_written_during_the_copy():
     for i in HOSTS:
         guest(i, 'test -s /var/lib/mysql.before-holdfast/ibdata1')
     standby = 3 - wait_in_sync()
-    guest(standby, 'systemctl start mariadb; ! systemctl -q is-active mariadb')
+    guest(standby, 'systemctl start mariadb || true; ! systemctl -q is-active mariadb')
     with Writer():
         guest(3, f'holdfast group move mariadb vm{standby} --wait')
 

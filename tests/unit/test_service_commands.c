@@ -192,6 +192,20 @@ TEST(running_service_is_restarted_for_its_isolation_after_confirmation)
 	assert_has(run(ADD " --yes", CLI_OK, ""), "resource restart app-service\n");
 }
 
+/* Field case data-4 */
+TEST(running_service_is_restarted_unless_the_administrator_declines)
+{
+	cluster = (struct cluster){.outputs = RUNS_ON_N1};
+	assert_lacks(run(ADD " --yes --no-restart", CLI_FAILED, "must be restarted"), "apply");
+	cluster.plan = "{'isolated': false}";
+	assert_has(run(ADD " --yes", CLI_OK, ""), "resource restart app-service\n");
+	config_text = "old";
+	assert_lacks(run(ADD " --yes --no-restart", CLI_OK, ""), "resource restart");
+	config_text = "old";
+	cluster.plan = "{'isolated': false, 'protection': 'clone'}";
+	assert_has(run(ADD " --yes", CLI_OK, ""), "resource restart app-service\n");
+}
+
 /* K18 */
 TEST(service_with_a_leak_or_with_local_data_is_removed_again)
 {
@@ -212,13 +226,13 @@ TEST(service_with_a_leak_or_with_local_data_is_removed_again)
 #define BEST_EFFORT "{'best_effort': true}"
 
 /* K26 */
-TEST(best_effort_isolation_does_not_restart_or_restrict_a_running_service)
+TEST(best_effort_isolation_does_not_restrict_a_running_service)
 {
 	cluster = (struct cluster){"{'n1 inspect': {'running': true}}", .plan = BEST_EFFORT};
-	assert_lacks(run(ADD, CLI_OK, ""), "resource restart");
+	assert_lacks(run(ADD " --no-restart", CLI_OK, ""), "resource restart");
 	assert_lacks(actions, "read_only_shares");
 	assert_lacks(actions, "not_isolated_because");
-	assert_has(run(ADD " --no-isolate", CLI_OK, ""), "not_isolated_because");
+	assert_has(run(ADD " --no-isolate --yes", CLI_OK, ""), "not_isolated_because");
 }
 
 TEST(best_effort_isolation_is_left_out_if_any_node_has_an_obstacle)

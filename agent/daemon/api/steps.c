@@ -187,8 +187,11 @@ void method_unit_step(struct varlink_call *call, json_t *parameters, void *userd
 	/* Each standby asks for the description twice a minute (G16c), and a copy is polled. */
 	if (strncmp(field_get_string(parameters, "step"), "describe", strlen("describe")) != 0)
 		api_log_command(call);
+	json_t *added = json_pack("{s:o, s:s}", "context", context, "run_directory",
+				  api->ctx->config->run_directory);
+
 	begin_step(api, call, &helper,
-		   json_object_set_new(parameters, "context", context) < 0 ? NULL : parameters);
+		   json_object_update_new(parameters, added) < 0 ? NULL : parameters);
 }
 
 #define ARGUMENT_SIZE (VOLUME_LVM_SIZE + 16)

@@ -841,6 +841,13 @@ static json_t *plan_addition(struct service *s, const char *wanted)
 					  json_sprintf("%s is already resource %s of group %s", id,
 						       existing->name,
 						       s->config->groups[existing->group].name));
+		if (mode == MODE_ISOLATE && strcmp(strrchr(id, '.') ?: "", ".timer") == 0)
+			return make_error(
+				"NotChanged",
+				json_sprintf("the jobs of %s cannot be isolated. Set up fencing "
+					     "or watchdogs, or run that timer on all nodes. See "
+					     "\"Timers and other jobs\" in the service guide",
+					     id));
 		if (unit_i == UNITS_MAX)
 			return make_error("NotChanged",
 					  json_sprintf("a service can have at most %d units. Use "

@@ -111,6 +111,21 @@ static bool may_create_files(const char *unit)
 	       is_loaded(unit) && !unit_is_running(unit);
 }
 
+/* systemd refuses to start a socket without its service, whose name may be an alias. */
+static struct finding *check_socket(const struct standby *s, const char *unit)
+{
+	json_auto_t *services = unit_get_list(unit, UNIT_INTERFACE, "Triggers");
+	const char *service = json_string_value(json_array_get(services, 0));
+	char problem[300];
+
+	if (!unit_has_suffix(unit, ".socket") || !service || is_loaded(service))
+		return NULL;
+	(void)snprintf(problem, sizeof problem, "its socket needs the alias %s", service);
+	return make_finding(s, problem,
+			    "Link that name in /usr/local/lib/systemd/system to the unit file, and "
+			    "run: systemctl daemon-reload");
+}
+
 /* Follows the requirements of units that do not run, and returns the first that cannot start. */
 static struct finding *check_requirements(struct rehearsal *r)
 {
@@ -122,8 +137,11 @@ static struct finding *check_requirements(struct rehearsal *r)
 	     i++) {
 		const char *unit = json_string_value(json_array_get(units, i / 4)), *other;
 		json_auto_t *list = unit_get_list(unit, UNIT_INTERFACE, kinds[i % 4]);
+		struct finding *finding = i % 4 == 0 ? check_socket(r->s, unit) : NULL;
 		bool required = i % 4 < 3;
 
+		if (finding)
+			return finding;
 		for (size_t k = 0; (other = json_string_value(json_array_get(list, k))); k++) {
 			r->provided |= may_create_files(other);
 			if (!required || unit_is_running(other) ||

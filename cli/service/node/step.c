@@ -106,7 +106,7 @@ static json_t *inspect_unit(const char *unit, const json_t *parameters)
 {
 	json_auto_t *profile = profile_find(unit, false);
 
-	return json_pack("{s:s, s:b, s:b, s:b, s:o, s:o, s:I, s:I, s:b, s:s, s:s, s:o, s:o}",
+	return json_pack("{s:s, s:b, s:b, s:b, s:o, s:o, s:I, s:I, s:b, s:s, s:s, s:o, s:o, s:b}",
 			 "load_state", unit_get_string(unit, UNIT_INTERFACE, "LoadState"),
 			 "running", unit_is_running(unit), "enabled", unit_is_enabled(unit),
 			 "mounted",
@@ -117,7 +117,7 @@ static json_t *inspect_unit(const char *unit, const json_t *parameters)
 			 allows_private_mounts(unit), "no_isolation",
 			 field_get_string(profile, "no_isolation"), "advice",
 			 field_get_string(profile, "advice"), "start", measure_start(unit),
-			 "predicted_leak", predict_leak(unit));
+			 "predicted_leak", predict_leak(unit), "can_claim", true);
 }
 
 /* Calls systemctl, because only systemctl also handles init scripts. */
@@ -177,7 +177,8 @@ static json_t *run_step(const json_t *parameters)
 	json_auto_t *profile = NULL;
 
 	if (strcmp(step, "resolve") == 0 && json_array_size(field_get_array(input, "units")))
-		return unit_resolve(field_get_array(input, "units"));
+		return unit_resolve(field_get_array(input, "units"),
+				    field_get_string(input, "address"));
 	if (strcmp(step, "inspect") == 0)
 		return inspect_unit(unit, parameters);
 	if (strcmp(step, "survey-files") == 0)
@@ -193,6 +194,14 @@ static json_t *run_step(const json_t *parameters)
 	if (strcmp(step, "start") == 0 || strcmp(step, "stop") == 0 ||
 	    strcmp(step, "enable") == 0 || strcmp(step, "disable") == 0)
 		return change_unit(unit, step, field_get_bool(input, "alone"));
+	if (strcmp(step, "claim") == 0) {
+		unit_claim(unit, field_get_string(parameters, "run_directory"));
+		return json_pack("{s:b}", "done", true);
+	}
+	if (strcmp(step, "release") == 0) {
+		unit_release(unit);
+		return json_pack("{s:b}", "done", true);
+	}
 	if (strcmp(step, "describe-timer") == 0)
 		return json_pack("{s:I}", "stamp_us", (json_int_t)timer_read_stamp_us(unit));
 	if (standby_has_step(step))

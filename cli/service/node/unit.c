@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Asks systemd about units, and finds the units that do the work of an application. */
-#include "cli/service/node/application.h"
+#include "cli/service/node/start.h"
 #include "include/proc.h"
 #include "lib/proc/cgroup.h"
 #include "lib/util/systemd_bus.h"
@@ -274,20 +274,25 @@ static bool has_no_work_of_its_own(const char *unit)
 	       (is_oneshot(unit) && !unit_has_command(unit, "ExecStart", does_work));
 }
 
-/* Returns whether the server `other`, which `unit` starts, belongs to that unit. */
+/* Returns whether the server or timer `other`, which `unit` starts, belongs to that unit. */
 static bool is_worker_of(const char *unit, const char *other)
 {
 	json_auto_t *parts = get_dependencies(unit, "ConsistsOf");
 	json_auto_t *users =
 		get_dependencies(other, "WantedBy", "RequiredBy", "BoundBy", "TriggeredBy");
+	bool is_timer =
+		unit_has_suffix(other, ".timer") && property_is(other, "LoadState", "loaded");
 
-	return is_server(other) && (string_array_contains(parts, other) ||
-				    json_array_size(users) == 1 || has_no_work_of_its_own(unit));
+	if (!is_timer && !is_server(other))
+		return false;
+	return string_array_contains(parts, other) || json_array_size(users) == 1 ||
+	       has_no_work_of_its_own(unit);
 }
 
 struct resolution {
 	json_t *named, *seen, *done; /* arrays of names; `done` has those of `units` */
 	json_t *units, *umbrellas, *shared;
+	json_int_t argument; /* the index of the named unit that is being visited */
 };
 
 /* Appends the workers of `unit`, and then the unit itself unless it is an umbrella. */
@@ -316,8 +321,8 @@ static void visit_unit(struct resolution *r, const char *unit) /* NOLINT(misc-no
 		return;
 	}
 	(void)json_array_append_new(r->done, json_string(unit));
-	(void)json_array_append_new(r->units,
-				    json_pack("{s:s, s:O}", "unit", unit, "depends", depends));
+	(void)json_array_append_new(r->units, json_pack("{s:s, s:O, s:I}", "unit", unit, "depends",
+							depends, "argument", r->argument));
 }
 
 /* The umbrella of a worker that was named itself is disabled too, unless others still need it. */
@@ -352,23 +357,27 @@ static const char *resolve_alias(const char *name)
 	return unit_get_string(name, UNIT_INTERFACE, "Id");
 }
 
-json_t *unit_resolve(const json_t *names)
+json_t *unit_resolve(const json_t *names, const char *address)
 {
 	json_auto_t *named = json_array(), *seen = json_array(), *done = json_array();
-	struct resolution r = {named, seen, done, json_array(), json_array(), json_array()};
+	struct resolution r = {named, seen, done, json_array(), json_array(), json_array(), 0};
 	json_t *main_unit = NULL;
+	bool saw_listener;
 	const char *unit;
 
 	each_name (unit, names)
 		(void)json_array_append_new(named, json_string(resolve_alias(unit)));
 	each_name (unit, named) {
+		r.argument = (json_int_t)unit_i;
 		visit_unit(&r, unit);
 		main_unit = main_unit ?: json_array_get(done, json_array_size(done) - 1);
 	}
 	each_name (unit, done)
 		add_umbrellas_of(&r, unit);
-	return json_pack("{s:o, s:O, s:o, s:o}", "units", r.units, "main", main_unit, "umbrellas",
-			 r.umbrellas, "shared", r.shared);
+	saw_listener = unit_order_starts(r.units, address);
+	return json_pack("{s:o, s:O, s:o, s:o, s:b}", "units", r.units, "main", main_unit,
+			 "umbrellas", r.umbrellas, "shared", r.shared, "saw_listener",
+			 saw_listener);
 }
 
 /* ---- commands ---- */
