@@ -54,10 +54,10 @@ void service_print_writable_directories(const struct service *s, FILE *out)
 		return;
 	for (size_t i = 0; (path = json_string_value(json_array_get(s->used, i))); i++)
 		if (!is_listed_as_data(s, path))
-			text_printf(
-				out,
-				"It has files in %s, which will not move with it. Check whether it needs them.\n",
-				path);
+			text_printf(out,
+				    "It has files in %s, which will not move with it. Check "
+				    "whether it needs them.\n",
+				    path);
 	for (size_t i = 0; (path = json_string_value(json_array_get(s->writable, i))); i++)
 		if (!is_listed_as_data(s, path) && !string_array_contains(s->used, path))
 			text_printf(out, "It can also write to %s, which will not move with it.\n",
