@@ -384,6 +384,13 @@ static bool undo_unfinished_copy(struct service *s, const struct cli_args *args)
 	if (cli_has_option(args, "dry-run"))
 		return true;
 	confirm_unless_yes(s->cli, args, "Delete it");
+	/* The copy may belong to a command that still ran, and has finished during the prompt. */
+	free(s->migration);
+	(void)json_object_set_new(s->options, "replicas", service_list_volumes(s));
+	if (!service_find_unfinished_copy(s))
+		cli_fail_exit(s->cli, CLI_FAILED, "Conflict",
+			      "nothing was deleted, because another command has finished or undone "
+			      "the copy meanwhile");
 	service_abandon_copies(s);
 	service_delete_copies(s);
 	if (s->problems)

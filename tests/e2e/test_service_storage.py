@@ -116,6 +116,22 @@ def test_directory_is_added_later(c):
     c.run('n1', 'holdfast status')
 
 
+def test_late_confirmation_deletes_no_finished_copy(c):
+    c.on_hosts('mkdir /var/late')
+    c.run('n1', f'{ADD} --isolate --yes --disk {DISK} --from n1')
+    move(c, 'n1')
+    late = 'holdfast service add app --data /var/late'
+    kill_when(c, f'{late} --yes', 'grep -q "^Copying the last" /tmp/output')
+    waiting = [c.terminal('n2', command) for command in ('holdfast service remove app', late)]
+    for terminal in waiting:
+        terminal.child.expect('Delete it|Add and restart')
+    c.run('n1', f'{late} --yes; echo new >/var/late/a')
+    for terminal in waiting:
+        terminal.child.sendline('y')
+        assert terminal.finish() == 1 and 'meanwhile' in terminal.output, terminal.output
+    c.run('n1', 'grep new /var/late/a')
+
+
 def test_disk_of_an_account_takes_no_further_directory(c):
     c.run('n1', f'mkdir /mnt; mount {DISK} /mnt; cp -a /srv/app/. /mnt; umount /mnt')
     c.on_hosts('mkdir /var/db')

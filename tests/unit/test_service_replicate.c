@@ -663,6 +663,18 @@ TEST(guards_outweigh_notes_that_say_that_the_volume_is_incomplete, setup, teardo
 	expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
 }
 
+TEST(node_refuses_to_delete_a_complete_copy, setup, teardown)
+{
+	(void)replicate(APPLIED);
+	json_auto_t *reply =
+		run_node_step("n1", "begin-copy",
+			      json_pack("{s:s, s:s, s:b, s:b}", "directory", DIRECTORY, "device",
+					DEVICE, "replace", true, "discard", true));
+
+	assert_has(field_get_string(reply, "failure"), "will not be deleted");
+	expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
+}
+
 /* Without its guards, nothing says whether the copy or the original is current. */
 TEST(copy_that_no_guard_accounts_for_is_not_replaced, setup, teardown)
 {

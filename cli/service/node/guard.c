@@ -120,6 +120,22 @@ static json_t *list_guards(const char *unit)
 	return json_pack("{s:o}", "guards", guards);
 }
 
+bool guard_is_complete(const char *directory, const char *device)
+{
+	_cleanup_(globfree) glob_t found = {0};
+	char id[GUARD_ID_SIZE], pattern[PATH_MAX];
+
+	make_path("*", make_id(directory, id), "conf", pattern);
+	(void)glob(pattern, 0, NULL, &found);
+	for (size_t i = 0; i < found.gl_pathc; i++) {
+		json_auto_t *guard = read_guard(found.gl_pathv[i]);
+
+		if (json_object_get(guard, "complete") && field_equals(guard, "device", device))
+			return true;
+	}
+	return false;
+}
+
 /* Looks for the guard that an earlier version has written for a volume of one directory. */
 static json_t *find_volume_guard(const char *unit, const char *volume, const char *directory)
 {

@@ -309,6 +309,10 @@ static json_t *begin_copy(const json_t *input)
 
 	if (!copy.discard)
 		check_directory(copy.directory);
+	/* Another command may have finished the move since the caller has read the guards. */
+	if (copy.replace && guard_is_complete(copy.directory, copy.device))
+		step_fail("the copy of %.200s on %.200s is complete, and will not be deleted",
+			  copy.directory, copy.device);
 	json_decref(end_copy(copy.device));
 	name_job(copy.device, unit, log);
 	if (program_find_executable("holdfast-tool", tool) < 0)

@@ -17,6 +17,8 @@ bool migrate_name_copy(const char *directory, char ret[static COPY_NAME_SIZE]);
 /* Runs a command as root, and fails the step if it fails. Takes ownership of `words`. */
 void migrate_run_or_fail(json_t *words);
 
+/* Returns whether a guard of any unit on this node says that only the copy on `device` counts. */
+bool guard_is_complete(const char *directory, const char *device);
 /* Runs a step that reads or changes guards (guard.c). Returns NULL for any other step. */
 json_t *guard_run_step(const char *unit, const char *step, const json_t *input);
 
