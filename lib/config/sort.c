@@ -285,6 +285,55 @@ static void add_mount_dependency(struct config *config, const struct config_moun
 		r->deps[r->n_deps++] = enclosing;
 }
 
+/* Cycles are reported only later, so `seen` must end the search. */
+static bool search_dependencies(const struct config *config, uint16_t from, uint16_t to, bool *seen)
+{
+	const struct resource_config *r = &config->resources[from];
+
+	if (from == to)
+		return true;
+	if (seen[from])
+		return false;
+	seen[from] = true;
+	for (uint8_t k = 0; k < r->n_deps; k++)
+		if (search_dependencies(config, r->deps[k], to, seen))
+			return true;
+	return false;
+}
+
+static bool depends_indirectly(const struct config *config, uint16_t from, uint16_t to)
+{
+	bool seen[RESOURCES_MAX] = {0};
+
+	return search_dependencies(config, from, to, seen);
+}
+
+/*
+ * Any unit of a group may use its directories. A unit that started first would keep the original
+ * open, and write below the bind mount. The last bind mount of a service depends on its others.
+ */
+static void add_bind_dependencies(struct config *config, uint16_t index,
+				  struct config_report *report)
+{
+	struct resource_config *r = &config->resources[index];
+
+	for (uint16_t i = config->n_resources; i-- > 0;) {
+		const struct resource_config *bind = &config->resources[i];
+
+		if (bind->type != &resource_bind || bind->group != r->group ||
+		    depends_indirectly(config, index, i) || depends_indirectly(config, i, index))
+			continue;
+		if (r->n_deps == DEPS_MAX)
+			config_error(
+				report, CONFIG_RESOURCE, r,
+				"cannot add a dependency on the bind mount \"%s\": the depends "
+				"list has too many entries",
+				bind->name);
+		else
+			r->deps[r->n_deps++] = i;
+	}
+}
+
 void config_add_mount_dependencies(struct config *config, struct config_report *report)
 {
 	_cleanup_(config_free_mounts) struct config_mounts *m = config_collect_mounts(config);
@@ -304,4 +353,8 @@ void config_add_mount_dependencies(struct config *config, struct config_report *
 			if (strncmp(need, program, strlen(program)) == 0)
 				add_mount_dependency(config, m, i, need + strlen(program), report);
 	}
+	for (uint16_t i = 0; m && i < config->n_resources; i++)
+		if (config->resources[i].type->get_unit && !config->resources[i].everywhere &&
+		    !m->path[i])
+			add_bind_dependencies(config, i, report);
 }

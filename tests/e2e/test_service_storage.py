@@ -132,6 +132,17 @@ def test_late_confirmation_deletes_no_finished_copy(c):
     c.run('n1', 'grep new /var/late/a')
 
 
+def test_other_service_of_the_group_waits_for_the_directory(c):
+    c.install_unit('WorkingDirectory=/srv/app\nExecStart=sleep infinity', 'other')
+    c.on_hosts("sed -i '1a sleep 0.3' /usr/libexec/holdfast/holdfast-disk")
+    for add in ADD, ADD.replace('app', 'other'):
+        c.run('n1', f'{add} --isolate --yes --check none --local-data=/srv/app')
+    move(c, 'n1')
+    c.run('n1', f'holdfast service add app --yes --data /srv/app --disk {DISK}')
+    c.run('n1', 'test /proc/$(systemctl show --value -p MainPID other)/cwd -ef /srv/app')
+    c.run('n1', 'holdfast service remove app --yes')
+
+
 def test_disk_of_an_account_takes_no_further_directory(c):
     c.run('n1', f'mkdir /mnt; mount {DISK} /mnt; cp -a /srv/app/. /mnt; umount /mnt')
     c.on_hosts('mkdir /var/db')
