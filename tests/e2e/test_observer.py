@@ -154,6 +154,17 @@ for i in $(seq 10000); do echo a >/tmp/$i; done; echo a >/srv/busy/a"""
     c.wait_reported(*(f'/srv/{name}' for name in names))
 
 
+def test_accepted_subdirectory_hides_no_other_data(c):
+    c.prepare(directories='mkdir -p /srv/{site/thumbs,site/uploads,single/thumbs}')
+    c.add()
+    c.as_service('echo a >/srv/site/thumbs/a; sleep 6; echo a >/srv/site/uploads/a')
+    c.as_service('echo a >/srv/single/thumbs/a')
+    c.wait_reported('/srv/site', '/srv/single')
+    c.run('n1', 'holdfast service add app --local-data=/srv/site/thumbs,/srv/single/thumbs')
+    c.wait('the end', lambda: c.texts('data-unprotected-ended'))
+    assert c.reported() == {'/srv/site'}
+
+
 def test_hostile_names_reach_no_command(c):
     c.prepare('User=shop', 'install -d -o shop "/opt/app/my files" /opt/app/b; chown shop /opt/app')
     c.add()

@@ -16,19 +16,27 @@ static void append_finding(struct findings *findings, const struct finding *find
 static struct finding make_finding(const char *unit, enum write_kind kind, const char *directory,
 				   const char *file)
 {
-	struct finding finding = {
-		.unit = check_alloc(strdup(unit)), .file = check_alloc(strdup(file)), .kind = kind};
+	struct finding finding = {.unit = check_alloc(strdup(unit)),
+				  .file = check_alloc(strdup(file)),
+				  .extent = check_alloc(strdup(file)),
+				  .kind = kind};
 
 	(void)snprintf(finding.directory, sizeof finding.directory, "%s", directory);
 	return finding;
+}
+
+static void free_finding(struct finding *finding)
+{
+	free(finding->unit);
+	free(finding->file);
+	free(finding->extent);
 }
 
 void findings_remove(struct findings *findings, size_t index)
 {
 	struct finding *finding = &findings->entries[index];
 
-	free(finding->unit);
-	free(finding->file);
+	free_finding(finding);
 	findings->n--;
 	memmove(finding, finding + 1, (findings->n - index) * sizeof *finding);
 	findings->unsaved = true;
@@ -47,10 +55,35 @@ bool findings_cover(const struct findings *findings, const char *unit, enum writ
 	return false;
 }
 
+/* Returns whether the extent has changed. */
+static bool extend_finding(struct finding *finding, const char *path)
+{
+	bool changed = false;
+
+	while (finding->extent[1] && !config_path_is_within(path, finding->extent)) {
+		char *slash = strrchr(finding->extent, '/');
+
+		slash[slash == finding->extent] = '\0';
+		changed = true;
+	}
+	return changed;
+}
+
+void findings_extend(struct findings *findings, const char *unit, const char *file)
+{
+	for (size_t i = 0; i < findings->n; i++) {
+		struct finding *finding = &findings->entries[i];
+
+		if (finding->kind == WRITE_DATA && strcmp(finding->unit, unit) == 0 &&
+		    config_path_is_within(file, finding->directory))
+			findings->unsaved |= extend_finding(finding, file);
+	}
+}
+
 void findings_add(struct findings *findings, const char *unit, enum write_kind kind,
 		  const char *directory, const char *file)
 {
-	struct finding finding;
+	struct finding finding = make_finding(unit, kind, directory, file);
 	size_t count = 0;
 
 	for (size_t i = findings->n; i-- > 0;) {
@@ -58,14 +91,17 @@ void findings_add(struct findings *findings, const char *unit, enum write_kind k
 
 		if (other->kind != kind || strcmp(other->unit, unit) != 0)
 			continue;
-		if (config_path_is_within(other->directory, directory))
-			findings_remove(findings, i);
-		else
+		if (!config_path_is_within(other->directory, directory)) {
 			count++;
+			continue;
+		}
+		(void)extend_finding(&finding, other->extent);
+		findings_remove(findings, i);
 	}
-	if (count >= FINDINGS_PER_UNIT)
+	if (count >= FINDINGS_PER_UNIT) {
+		free_finding(&finding);
 		return;
-	finding = make_finding(unit, kind, directory, file);
+	}
 	finding.is_new = true;
 	append_finding(findings, &finding);
 	findings->unsaved = true;
@@ -86,6 +122,8 @@ void findings_load(struct findings *findings, const char *path)
 		finding = make_finding(field_get_string(entry, "unit"),
 				       field_get_bool(entry, "data") ? WRITE_DATA : WRITE_DOUBTFUL,
 				       directory, file);
+		if (*field_get_string(entry, "extent") == '/')
+			(void)extend_finding(&finding, field_get_string(entry, "extent"));
 		append_finding(findings, &finding);
 	}
 }
@@ -102,11 +140,12 @@ void findings_save(struct findings *findings, const char *path)
 	for (size_t i = 0; i < findings->n; i++) {
 		const struct finding *finding = &findings->entries[i];
 
-		(void)json_array_append_new(entries,
-					    json_pack("{s:s, s:s, s:o, s:b}", "unit", finding->unit,
-						      "directory", finding->directory, "file",
-						      status_string_to_json(finding->file), "data",
-						      finding->kind == WRITE_DATA));
+		(void)json_array_append_new(
+			entries,
+			json_pack("{s:s, s:s, s:o, s:o, s:b}", "unit", finding->unit, "directory",
+				  finding->directory, "file", status_string_to_json(finding->file),
+				  "extent", status_string_to_json(finding->extent), "data",
+				  finding->kind == WRITE_DATA));
 	}
 	stored = json_pack("{s:O}", "findings", entries);
 	text = check_alloc(json_dumps(stored, JSON_INDENT(1)));

@@ -56,6 +56,8 @@ static void on_file_written(const struct traced_file *traced, void *userdata)
 	if (!service || !local_mounts_find_path(&o->mounts, traced, file))
 		return;
 	kind = classify(service, file);
+	if (kind == WRITE_DATA)
+		findings_extend(&o->findings, service->unit, file);
 	if (kind == WRITE_HARMLESS || findings_cover(&o->findings, service->unit, kind, file))
 		return;
 	rules_choose_directory(service, file, directory);
@@ -72,8 +74,12 @@ static bool has_ended(const struct observer *o, const struct finding *finding)
 		return true;
 	if (finding->kind != WRITE_DATA)
 		return false;
-	if (classify(service, finding->file) != WRITE_DATA ||
+	if (rules_is_exempt(service, finding->extent) ||
 	    !local_mounts_contain(&o->mounts, finding->directory))
+		return true;
+	/* Accepting the first file says nothing about the others. */
+	if (!rules_is_exempt(service, finding->file) &&
+	    classify(service, finding->file) != WRITE_DATA)
 		return true;
 	if (!realpath(finding->directory, resolved))
 		return errno == ENOENT;

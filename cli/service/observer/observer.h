@@ -109,7 +109,8 @@ void rules_choose_directory(const struct observed_service *service, const char *
 
 struct finding {
 	char *unit;
-	char *file; /* the first one that was seen */
+	char *file;   /* the first one that was seen */
+	char *extent; /* the longest path that contains all files that were seen */
 	char directory[EVENT_TEXT_SIZE];
 	enum write_kind kind; /* not WRITE_HARMLESS */
 	bool is_new;	      /* The daemon has not been told yet. */
@@ -129,6 +130,8 @@ void findings_save(struct findings *findings, const char *path);
 /* Returns whether a finding of the unit, of at least this kind, contains the file. */
 bool findings_cover(const struct findings *findings, const char *unit, enum write_kind kind,
 		    const char *file);
+/* Adds the file to the extent of the unit's finding of data that contains it, if there is one. */
+void findings_extend(struct findings *findings, const char *unit, const char *file);
 /* Copies the arguments, and removes the findings inside `directory` that the new one replaces. */
 void findings_add(struct findings *findings, const char *unit, enum write_kind kind,
 		  const char *directory, const char *file);
