@@ -356,6 +356,24 @@ static void check_source(const struct service *s)
 	}
 }
 
+/* After a failover, the data that the status reports are on a node that is now a standby. */
+static void check_owner_has_data(const struct service *s)
+{
+	const struct migration *m = s->migration;
+
+	for (const struct data_directory *d = m->directories; d < m->directories + m->n_directories;
+	     d++)
+		for (size_t i = 0; i < m->n_nodes; i++)
+			if (!d->complete && !d->contents[m->source].files && d->contents[i].files)
+				service_refuse(s,
+					       "%s has no files on %s, but has some on %s. To use "
+					       "those, first run: holdfast group move %s %s. To "
+					       "begin without them, add --from %s",
+					       d->path, m->nodes[m->source], m->nodes[i],
+					       field_get_string(s->plan, "group"), m->nodes[i],
+					       m->nodes[m->source]);
+}
+
 /* ---- the storage ---- */
 
 static const json_t *inspect_storage(const struct service *s, size_t node, const char *device,
@@ -564,6 +582,8 @@ void service_plan_migration(struct service *s, const struct cli_args *args)
 	}
 	if (!from && !(is_protected(s) && get_owner(s)))
 		choose_source(s);
+	else if (!from)
+		check_owner_has_data(s);
 	check_source(s);
 	if (m->n_directories)
 		choose_storage(s, guards.n ? &guards.entries[0] : NULL);

@@ -797,6 +797,14 @@ TEST(data_of_a_protected_service_come_from_its_owner, setup, teardown)
 	expect_volume_to_equal("n2/data" ORIGINAL_SUFFIX);
 }
 
+TEST(empty_directory_of_the_owner_hides_no_data_of_a_standby, setup, teardown)
+{
+	w->is_protected = true;
+	w->owner = "n2";
+	assert_has(replicate(CLI_FAILED), "holdfast group move app n1");
+	(void)replicate_from("n2", APPLIED);
+}
+
 TEST(missing_or_emptied_directory_is_not_taken_for_the_data, setup, teardown)
 {
 	shell_in_scratch("mv n1/data n1/data" ORIGINAL_SUFFIX);
