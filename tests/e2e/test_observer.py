@@ -139,7 +139,7 @@ def test_only_persistent_data_of_the_service_count(c):
 
 
 def test_no_way_of_writing_hides_a_directory(c):
-    names = 'mapped', 'bound', 'maildir', 'busy'
+    names = 'mapped', 'bound', 'maildir', 'replaced', 'busy'
     c.prepare(
         'BindPaths=/srv/bound:/var/log',
         f'mkdir -p /srv/{{{",".join(names)}}}; truncate -s 4096 /srv/mapped/a',
@@ -149,6 +149,7 @@ def test_no_way_of_writing_hides_a_directory(c):
         """python3 -c 'import mmap; mmap.mmap(0, 0)[0] = 1' <>/srv/mapped/a
 echo a >/var/log/a
 echo a >/tmp/a; ln /tmp/a /srv/maildir/a; rm /tmp/a
+(cd /srv/replaced; while :; do date >new; mv new state; sleep 2; done) &
 for i in $(seq 10000); do echo a >/tmp/$i; done; echo a >/srv/busy/a"""
     )
     c.wait_reported(*(f'/srv/{name}' for name in names))

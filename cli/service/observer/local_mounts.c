@@ -113,7 +113,7 @@ static bool leads_to_file(const struct local_mounts *mounts, const struct local_
 
 	/* The mount table is asked first, because a file system that covers the path may hang. */
 	return actual && actual->device == mount->device && lstat(path, &st) == 0 &&
-	       S_ISREG(st.st_mode) && st.st_ino == inode;
+	       S_ISREG(st.st_mode) && (!inode || st.st_ino == inode);
 }
 
 bool local_mounts_find_path(const struct local_mounts *mounts, const struct traced_file *file,

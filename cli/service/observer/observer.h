@@ -31,7 +31,7 @@ struct tracer;
 struct traced_file {
 	uint64_t unit; /* see tracer_identify_unit() */
 	dev_t device;
-	ino_t inode;
+	ino_t inode;	  /* 0: any regular file with this path counts */
 	const char *path; /* from the root of its file system */
 };
 

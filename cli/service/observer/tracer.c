@@ -14,10 +14,20 @@
 
 #define KERNEL_MINOR_BITS 20
 
-/* The descriptors of the maps with these names, and of hf_find_path(). */
+#define EARLY_PATH_SIZE 256
+
+/* The path that a file had at the first collection after its write, or "". */
+struct early_path {
+	struct written_file file;
+	char path[EARLY_PATH_SIZE];
+};
+
 struct tracer {
+	/* The descriptors of the maps with these names, and of hf_find_path(). */
 	int units, skipped, cgroups, budgets, files, path;
 	int find_path;
+	struct early_path *early; /* of the records that are still young, sorted by `file` */
+	size_t n_early;
 };
 
 static const uint32_t first_index = 0;
@@ -165,33 +175,79 @@ static bool find_path(const struct tracer *tracer, const struct written_file *fi
 	return true;
 }
 
+static int compare_files(const void *a, const void *b)
+{
+	return memcmp(a, b, sizeof(struct written_file));
+}
+
+static struct early_path get_early_path(const struct tracer *tracer,
+					const struct written_file *file)
+{
+	const struct early_path *known = tracer->n_early
+						 ? bsearch(file, tracer->early, tracer->n_early,
+							   sizeof *known, compare_files)
+						 : NULL;
+	struct early_path early = {.file = *file};
+	char path[WRITES_PATH_SIZE];
+
+	if (known)
+		return *known;
+	if (find_path(tracer, file, path) && strlen(path) < sizeof early.path)
+		memcpy(early.path, path, strlen(path) + 1);
+	return early;
+}
+
+/*
+ * A service that saves its state every few seconds, by renaming a new file, has no inode that gets
+ * old. Unless the file was renamed, its successor under the same name therefore counts too.
+ */
+static bool name_file(const struct tracer *tracer, const struct early_path *early,
+		      char ret_path[static WRITES_PATH_SIZE], ino_t *ret_inode)
+{
+	if (!find_path(tracer, &early->file, ret_path))
+		memcpy(ret_path, early->path, sizeof early->path);
+	*ret_inode = strcmp(ret_path, early->path) == 0 ? 0 : early->file.number;
+	return *ret_path;
+}
+
 void tracer_collect(struct tracer *tracer, uint64_t age_us,
 		    void (*visit)(const struct traced_file *file, void *userdata), void *userdata)
 {
-	size_t n;
+	size_t n, n_young = 0;
 	_cleanup_free_ struct written_file *files =
 		list_keys(tracer->files, sizeof *files, WRITES_FILES_MAX, &n);
+	struct early_path *young = check_alloc(calloc(n + 1, sizeof *young));
 	const ha_time now = clock_boottime();
 	char path[WRITES_PATH_SIZE];
 
+	qsort(files, n, sizeof *files, compare_files);
 	for (size_t i = 0; i < n; i++) {
 		const struct written_file *file = &files[i];
 		unsigned int minor_number = file->device & ((1U << KERNEL_MINOR_BITS) - 1);
 		struct first_write write;
+		struct early_path early;
+		ino_t inode;
 
-		if (bpf_map_lookup_elem(tracer->files, file, &write) < 0 ||
-		    write.at_ns / 1000 + age_us > now.us)
+		if (bpf_map_lookup_elem(tracer->files, file, &write) < 0)
 			continue;
+		early = get_early_path(tracer, file);
+		if (write.at_ns / 1000 + age_us > now.us) {
+			young[n_young++] = early;
+			continue;
+		}
 		(void)bpf_map_delete_elem(tracer->files, file);
-		if (!find_path(tracer, file, path))
+		if (!name_file(tracer, &early, path, &inode))
 			continue;
 		visit(&(struct traced_file){.unit = write.unit,
 					    .device = makedev(file->device >> KERNEL_MINOR_BITS,
 							      minor_number),
-					    .inode = file->number,
+					    .inode = inode,
 					    .path = path},
 		      userdata);
 	}
+	free(tracer->early);
+	tracer->early = young;
+	tracer->n_early = n_young;
 	clear_map(tracer->budgets, sizeof(struct write_budget_key), WRITES_BUDGETS_MAX);
 	clear_map(tracer->cgroups, sizeof(uint64_t), WRITES_CGROUPS_MAX);
 }
