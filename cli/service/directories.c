@@ -150,7 +150,8 @@ static const char *inspect_directory(const struct service *s, size_t node, const
 				 .used_bytes = field_get_int(found, "used_bytes"),
 				 .files = field_get_int(found, "files"),
 				 .changed_wall_us = field_get_int(found, "changed_wall_us"),
-				 .was_moved = field_get_bool(found, "was_moved")};
+				 .was_moved = field_get_bool(found, "was_moved"),
+				 .has_private_parent = field_get_bool(found, "has_private_parent")};
 	return field_get_string(found, "directory");
 }
 
@@ -342,6 +343,13 @@ static void check_source(const struct service *s)
 
 		if (d->complete)
 			continue;
+		for (size_t k = 0; there->has_private_parent && k < m->n_nodes; k++)
+			if (!d->contents[k].has_private_parent)
+				service_refuse(
+					s,
+					"a directory above %s keeps other accounts out on %s, "
+					"but not on %s. Create or restrict it there",
+					d->path, m->nodes[m->source], m->nodes[k]);
 		if (!there->bytes)
 			service_refuse(
 				s, "%s does not exist on %s. Create it there with the right owner",

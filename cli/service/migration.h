@@ -25,7 +25,8 @@ struct contents {
 	json_int_t bytes;      /* that a new volume needs, with its inodes; 0: no such directory */
 	json_int_t used_bytes; /* now */
 	json_int_t files, changed_wall_us;
-	bool was_moved; /* An original was set aside earlier. */
+	bool was_moved;		 /* An original was set aside earlier. */
+	bool has_private_parent; /* A directory above keeps other accounts out. */
 };
 
 struct data_directory {

@@ -43,6 +43,9 @@ def test_directories_share_a_disk(c):
     add += f' --disk {DISK}'
     c.refuses(add, '--from NODE', status=64)
     add += ' --from n1'
+    c.run('n1', 'chmod 700 /var/db')
+    c.refuses(add, 'keeps other accounts out on n1, but not on n2')
+    c.run('n1', 'chmod 755 /var/db')
     c.run('n2', f'mkdir /mnt; mount -o ro {DISK} /mnt')
     c.refuses(add, 'n2: cannot use .* busy')
     c.run('n2', 'umount /mnt')

@@ -192,6 +192,21 @@ static void check_directory(const char *directory)
 			directory);
 }
 
+/* Returns whether a parent keeps other accounts out. A bind mount creates missing ones open. */
+static bool has_private_parent(const char *directory)
+{
+	char path[PATH_MAX], *slash;
+	struct stat st;
+
+	(void)snprintf(path, sizeof path, "%s", directory);
+	while ((slash = strrchr(path, '/')) && slash != path) {
+		*slash = '\0';
+		if (lstat(path, &st) == 0 && !(st.st_mode & S_IXOTH))
+			return true;
+	}
+	return false;
+}
+
 static json_t *inspect_directory(const char *path, bool format)
 {
 	json_int_t bytes = 0, used_bytes = 0, files = 0, changed_s = 0;
@@ -218,10 +233,11 @@ static json_t *inspect_directory(const char *path, bool format)
 	if (tree)
 		(void)fts_close(tree);
 	(void)snprintf(original, sizeof original, "%s" ORIGINAL_SUFFIX, directory);
-	return json_pack("{s:o, s:b, s:I, s:I, s:I, s:I}", "directory",
+	return json_pack("{s:o, s:b, s:b, s:I, s:I, s:I, s:I}", "directory",
 			 status_string_to_json(directory), "was_moved", access(original, F_OK) == 0,
-			 "bytes", bytes, "used_bytes", used_bytes, "files", files,
-			 "changed_wall_us", changed_s * (json_int_t)USEC_PER_SEC);
+			 "has_private_parent", has_private_parent(directory), "bytes", bytes,
+			 "used_bytes", used_bytes, "files", files, "changed_wall_us",
+			 changed_s * (json_int_t)USEC_PER_SEC);
 }
 
 /* Renames the original, and leaves an empty mount point. A repetition changes nothing. */
