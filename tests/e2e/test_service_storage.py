@@ -128,7 +128,8 @@ def test_late_confirmation_deletes_no_finished_copy(c):
     waiting = [c.terminal('n2', command) for command in ('holdfast service remove app', late)]
     for terminal in waiting:
         terminal.child.expect('Delete it|Add and restart')
-    c.run('n1', f'{late} --yes; echo new >/var/late/a')
+    c.run('n1', f'{late} --yes --local-data=/var/own; echo new >/var/late/a')
+    c.run('n1', f'grep "local_directories.*/var/own" {CONFIG}')
     for terminal in waiting:
         terminal.child.sendline('y')
         assert terminal.finish() == 1 and 'meanwhile' in terminal.output, terminal.output

@@ -739,6 +739,20 @@ static char *add_storage_to_text(const struct service *s, const struct resource_
 				     resources);
 }
 
+/* Returns the new text, or NULL if the entry of the unit was not found. */
+static char *add_local_directories(const struct service *s, const struct resource_config *unit,
+				   const char *text)
+{
+	_cleanup_free_ char *setting = NULL;
+	size_t size;
+	FILE *out = check_alloc(open_memstream(&setting, &size));
+
+	print_local_directories(s, unit, out);
+	(void)check_alloc(fclose(out) == 0 ? setting : NULL);
+	return config_text_replace_key(text, s->config->groups[unit->group].name, unit->name,
+				       "local_directories", setting);
+}
+
 /* Plans the move of data for a service that the cluster already runs. */
 static json_t *plan_move(struct service *s, const struct resource_config *named)
 {
@@ -766,6 +780,11 @@ static json_t *plan_move(struct service *s, const struct resource_config *named)
 		if (adds_storage)
 			add_storage_dependencies(s, unit, &text);
 	}
+	if (text && json_object_get(s->input, "local_directories")) {
+		_cleanup_free_ char *old = text;
+
+		text = add_local_directories(s, main_unit, old);
+	}
 	set_waiting_keys(s, &text, true, 0);
 	(void)snprintf(s->errmsg, sizeof s->errmsg, "its entries were not found in the file");
 	if (!text || edit_parse_config(text, &next, s->errmsg) < 0)
@@ -781,16 +800,10 @@ static json_t *plan_move(struct service *s, const struct resource_config *named)
 /* Plans --local-data=DIR for a service that the cluster already runs. */
 static json_t *plan_acceptance(struct service *s, const struct resource_config *unit)
 {
-	_cleanup_free_ char *setting = NULL, *text = NULL;
+	_cleanup_free_ char *text = add_local_directories(s, unit, s->text);
 	struct config *next = NULL;
 	json_t *plan;
-	size_t size;
-	FILE *out = check_alloc(open_memstream(&setting, &size));
 
-	print_local_directories(s, unit, out);
-	(void)check_alloc(fclose(out) == 0 ? setting : NULL);
-	text = config_text_replace_key(s->text, s->config->groups[unit->group].name, unit->name,
-				       "local_directories", setting);
 	(void)snprintf(s->errmsg, sizeof s->errmsg, "its entries were not found in the file");
 	if (!text || edit_parse_config(text, &next, s->errmsg) < 0)
 		return make_error("NotChanged", status_string_to_json(s->errmsg));
