@@ -295,11 +295,6 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 	service_make_plan(&s, "add-service");
 	if (field_get_bool(s.plan, "only_accepts"))
 		return accept_local_directories(&s, cli_has_option(args, "dry-run"));
-	if (field_get_bool(s.plan, "protected") && json_object_get(s.options, "local_directories"))
-		cli_usage_error(
-			cli,
-			"%s is already protected, so --local-data=DIR needs a command of its own",
-			s.unit);
 	if (s.migration) {
 		service_plan_migration(&s, args);
 		service_make_plan(&s, "add-service"); /* now with the directories */
