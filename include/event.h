@@ -227,8 +227,7 @@ enum event_id {
 	EVENT_LEAK_ENDED = 481,
 	EVENT_STANDBY_DIFFERS = 482, /* A service's files differ from the owner's (G16c). */
 	EVENT_STANDBY_MATCHES = 483,
-	EVENT_DATA_UNPROTECTED =
-		487, /* A service stores data outside its group's storage (G16d). */
+	EVENT_DATA_UNPROTECTED = 487, /* A service stores data outside its disks (G16d). */
 	EVENT_DATA_UNPROTECTED_ENDED = 488,
 	EVENT_CACHE_ASSUMED = 489, /* It writes files that only look like a cache or a log. */
 	/* 5xx: commands and configuration */

@@ -20,7 +20,7 @@ EXCLUDED_KEYS = {
     ),
     'needs disks, a database, conntrackd or a router, which no rig has': (
         'quorum_disk resources/disk resources/nfs resources/volume resources/postgres '
-        'resources/connections groups.standby_of resources/fip.routed'
+        'resources/bind resources/connections groups.standby_of resources/fip.routed'
     ),
 }
 
@@ -89,7 +89,7 @@ VALUES = {
         demote = {TRUE}; user = "nobody"; watch_processes = false; status = [ "/bin/false" ];
         guests = "none";''',
     'resources/systemd': f'''{SERVICE} unit = "spare@b.service"; read_only_shares = true;
-        compared_paths = [ "/etc/spare" ];
+        compared_paths = [ "/etc/spare" ]; local_directories = [ "/srv/spare" ];
         local_data = true; best_effort_isolation = true;''',
     'resources/ocf': f'''{SERVICE} agent = "soak:other"; parameters = {{ name = "a" }};
         secrets = {{ word = "/etc/holdfast/bmc.secret" }}; promotable = false;

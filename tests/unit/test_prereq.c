@@ -68,6 +68,14 @@ FAKE(void, standby_check_start_if_due)(struct standby_check *, ha_time)
 {
 }
 
+FAKE(void, standby_units_update)(struct standby_units *, const struct daemon_context *, ha_time)
+{
+}
+
+FAKE(void, observer_client_update)(struct observer_client *, ha_time)
+{
+}
+
 FAKE(void, path_monitor_update)(struct path_monitor *, ha_time)
 {
 }

@@ -46,7 +46,7 @@ static const struct config_key keys[] = {
 	{KEY("local_data", bool), AT(resource_config, local_data), .live = true,
 	 .default_value = "false"},
 	{KEY("local_directories", directories), AT(resource_config, local_directories),
-	 .max = LOCAL_DIRECTORIES_MAX, .live = true},
+	 .min = 1, .max = LOCAL_DIRECTORIES_MAX, .live = true},
 	RESOURCE_CLONE_KEY,
 	RESOURCE_VERIFY_STOP,
 	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(24), "90s"),
