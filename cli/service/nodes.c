@@ -394,10 +394,10 @@ void service_print_data_advice(const struct service *s)
 	json_array_foreach (s->data, i, path) {
 		text_printf(err, "  %s\n", json_string_value(path));
 	}
-	service_print_writable_directories(s, err);
 	fputs("Choose one of these:\n", err);
 	service_print_storage_advice(s);
 	fputs("- Add --local-data if each node may keep different data.\n", err);
+	service_print_writable_directories(s, err);
 	if (s->advice)
 		text_printf(err, "%s\n", s->advice);
 }
