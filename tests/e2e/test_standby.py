@@ -222,7 +222,9 @@ def test_service_without_a_profile_or_a_port(c):
     c.run('n1', 'systemctl start app; holdfast service add app --isolate --yes')
     c.run('n1', 'echo a >/etc/worker.ini; chmod 600 /etc/default/worker')
     c.run('n2', "sed -i '/^Package: coreutils$/,/^$/ s/^Version: /&9:/' /var/lib/dpkg/status")
-    c.run('n2', f'setsid -f {AS_SHOP} tail -f /etc/worker.ini &>/dev/null <&1')
+    # The end of the terminal would kill a process that has not left its session yet.
+    stray = f'setsid -f {AS_SHOP} tail -f /etc/worker.ini &>/dev/null <&1'
+    c.run('n2', f'{stray}; until pgrep -u shop -x tail; do sleep 0.05; done')
     expected = (
         'is a second copy of app.service',
         '/etc/default/worker has another owner or mode',
