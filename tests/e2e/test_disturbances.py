@@ -375,7 +375,7 @@ def test_service_with_a_watchdog_is_parked(watched):
     c.run('n1', 'systemctl start app')
     pid = c.main_pid('n1')
     declined = json.loads(c.run('n1', f'{ADD} --no-isolate --dry-run --json 2>/dev/null'))
-    result = json.loads(c.run('n1', f'{ADD} --json 2>/dev/null </dev/null'))
+    result = json.loads(c.run('n1', f'{ADD} --no-restart --json 2>/dev/null </dev/null'))
     assert result['isolated'] and not result['restarts_because'] and not declined['isolated']
     assert result['protection'] == 'watchdog' and result['failover_us'] == declined['failover_us']
 
