@@ -9,7 +9,7 @@ FIP = '10.0.0.100'
 CURL = 'curl --silent --show-error --max-time 5'
 DIG = f'host -W 3 -t A localhost. {FIP}'
 PHP, POSTGRESQL = {'12': ('8.2', 15), '13': ('8.4', 17)}[stock.RELEASE]
-LOGIN = 'useradd -m -G mail a; echo a:word | chpasswd'
+LOGIN = 'id a || useradd -m -G mail a; echo a:word | chpasswd'
 
 
 class Application(NamedTuple):
