@@ -48,7 +48,9 @@ container or the Compose project.
 `make check-apps` installs each application on Debian 12 and 13, in a pair with fencing and a shared
 disk. A real client then uses it after a move, a power cut, the return of the node, a reinstallation
 of the package on both nodes, and a kill of the server. If the application has a health check, a
-frozen server must be reported within 30 s.
+frozen server must be reported within 30 s. Each application with data is added once more without
+the data paths of its profile, and must keep a client's record after the advice has been followed.
+WordPress and Exim are tested too, although they have no profile.
 
 The nodes are containers with emulated BMCs, and the power cut is a forced shutdown of ext4. The
 tests do not cover AppArmor, SELinux or a major upgrade of an application. Isolation is tested with
