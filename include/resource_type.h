@@ -30,6 +30,7 @@ struct resource_type {
 	const struct config_key *keys;
 	size_t priv_size;    /* size of the private struct that the keys fill */
 	bool is_address;     /* the private struct begins with a struct net_fip_config */
+	bool precedes_units; /* all units of the group depend on it */
 	bool starts_quickly; /* a start takes only milliseconds, like that of a floating IP */
 	/* What the resources are for (G20a). The callback, if set, takes precedence. */
 	enum resource_purpose purpose;

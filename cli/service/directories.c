@@ -289,23 +289,6 @@ static void choose_directories(struct service *s, const struct cli_args *args)
 
 /* ---- the node whose data count ---- */
 
-struct contents service_sum_contents(const struct migration *m, size_t node)
-{
-	struct contents sum = {0};
-
-	for (size_t i = 0; i < m->n_directories; i++) {
-		const struct contents *c = &m->directories[i].contents[node];
-
-		if (m->directories[i].complete)
-			continue;
-		sum.bytes += c->bytes;
-		sum.used_bytes += c->used_bytes;
-		sum.files += c->files;
-		sum.changed_wall_us = MAX(sum.changed_wall_us, c->changed_wall_us);
-	}
-	return sum;
-}
-
 static void choose_source(struct service *s)
 {
 	struct migration *m = s->migration;

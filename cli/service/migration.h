@@ -80,8 +80,6 @@ static inline bool service_is_volume(const char *device)
 void service_read_storage_options(struct service *s, const struct cli_args *args);
 /* Fills in s->migration and the input of the plan, or clears it if there is nothing to move. */
 void service_plan_migration(struct service *s, const struct cli_args *args);
-/* Adds up the directories that still need a copy. */
-struct contents service_sum_contents(const struct migration *m, size_t node);
 void service_print_migration(const struct service *s, FILE *out);
 /* Adds "volumes" and "moved_data" to the result of --json. */
 void service_describe_migration(const struct service *s, json_t *result);
@@ -130,6 +128,8 @@ void service_use_volume(struct migration *m, const char *name);
 void service_adopt_volumes(struct service *s);
 void service_name_volume(struct service *s);
 void service_size_volume(struct service *s);
+/* Adds up the directories that still need a copy. */
+struct contents service_sum_contents(const struct migration *m, size_t node);
 
 /* ---- migrate.c: a bool result is false with s->failure ---- */
 

@@ -226,18 +226,6 @@ struct config_mounts *config_collect_mounts(const struct config *config)
 	return m;
 }
 
-bool config_path_is_inside(const char *path, const char *outer)
-{
-	size_t n = strcmp(outer, "/") == 0 ? 0 : strlen(outer);
-
-	return strncmp(path, outer, n) == 0 && path[n] == '/' && path[n + 1];
-}
-
-bool config_path_is_within(const char *path, const char *directory)
-{
-	return strcmp(path, directory) == 0 || config_path_is_inside(path, directory);
-}
-
 static bool resource_depends_on(const struct resource_config *r, uint16_t other)
 {
 	for (uint8_t k = 0; k < r->n_deps; k++)
@@ -320,7 +308,7 @@ static void add_bind_dependencies(struct config *config, uint16_t index,
 	for (uint16_t i = config->n_resources; i-- > 0;) {
 		const struct resource_config *bind = &config->resources[i];
 
-		if (bind->type != &resource_bind || bind->group != r->group ||
+		if (!bind->type->precedes_units || bind->group != r->group ||
 		    depends_indirectly(config, index, i) || depends_indirectly(config, i, index))
 			continue;
 		if (r->n_deps == DEPS_MAX)

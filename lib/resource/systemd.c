@@ -276,16 +276,6 @@ bool systemd_is_running(const char *state)
 	       strcmp(state, "refreshing") == 0;
 }
 
-const char *systemd_read_string_reply(sd_bus_message *m)
-{
-	const char *state;
-
-	return sd_bus_message_get_error(m) || sd_bus_message_enter_container(m, 'v', "s") < 0 ||
-			       sd_bus_message_read(m, "s", &state) < 0
-		       ? NULL
-		       : state;
-}
-
 static void complete_running(struct unit_operation *op, const char *text)
 {
 	systemd_order_shutdown(op->systemd, op->units[0]);

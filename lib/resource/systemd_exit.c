@@ -70,10 +70,8 @@ static void handle_exited(struct exit_watch *watch)
 {
 	if (get_record(watch)->unit_hash != hash_unit(watch))
 		return;
-	if (!watch->has_lasted || systemd_has_pending_operation(watch->systemd, watch->unit))
+	if (!watch->has_lasted || !watch->on_exit(watch->userdata))
 		check_again(watch, CONFIRM_US);
-	else
-		watch->on_exit(watch->userdata);
 }
 
 static int on_substate_reply(sd_bus_message *m, void *userdata, sd_bus_error *)

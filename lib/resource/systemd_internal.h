@@ -136,8 +136,11 @@ struct exit_watch {
 	struct systemd *systemd;
 	const char *unit;
 	uint16_t number;
-	/* Called, possibly repeatedly, when the server has exited. It may free this object. */
-	void (*on_exit)(void *userdata);
+	/*
+	 * Called, possibly repeatedly, when the server has exited. It returns false to be called
+	 * again later, and may otherwise free this object.
+	 */
+	bool (*on_exit)(void *userdata);
 	void *userdata;
 	sd_bus_slot *call, *type_call;
 	sd_event_source *timer;

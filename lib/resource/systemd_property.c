@@ -14,3 +14,13 @@ int systemd_get_property(struct systemd *systemd, const char *unit, const char *
 						call->on_reply, call->userdata, "ss", interface,
 						property);
 }
+
+const char *systemd_read_string_reply(sd_bus_message *m)
+{
+	const char *state;
+
+	return sd_bus_message_get_error(m) || sd_bus_message_enter_container(m, 'v', "s") < 0 ||
+			       sd_bus_message_read(m, "s", &state) < 0
+		       ? NULL
+		       : state;
+}

@@ -84,12 +84,15 @@ static void report_unit_lost(struct unit_watch *watch, const char *how)
 	watch->systemd->config.lost(watch->unit, text, watch->systemd->config.userdata);
 }
 
-static void on_server_exit(void *userdata)
+static bool on_server_exit(void *userdata)
 {
 	struct unit_watch *watch = userdata;
 
+	if (systemd_has_pending_operation(watch->systemd, watch->unit))
+		return false;
 	watch->life = LIFE_ENDED_BY_ITSELF;
 	report_unit_lost(watch, "active, but has no process left");
+	return true;
 }
 
 /*

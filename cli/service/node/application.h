@@ -76,9 +76,8 @@ json_t *unit_list_launchers(const char *unit);
  * Finds the units that do the work for the array `names`. Returns {"units": [{"unit", "depends"}]}
  * in the order of their start, the "main" unit, the "umbrellas" that only start those units, and
  * the services that they require but that keep running on every node ("shared").
- * "saw_listener" is true if a unit listens on the floating IP `address`, which may be "".
  */
-json_t *unit_resolve(const json_t *names, const char *address);
+json_t *unit_resolve(const json_t *names);
 
 /*
  * Runs a command as `user` (NULL: root), and returns whether it has succeeded. *ret_output, which

@@ -80,8 +80,10 @@ struct entry entry_read(const struct place *place, struct content *ret)
 	fingerprint_data(content.data, content.n, text);
 	if (content.n == CONTENT_MAX)
 		(void)snprintf(strchr(text, '\0'), 32, "+%jd", (intmax_t)st.st_size);
-	if (ret)
-		*ret = (struct content){TAKE_PTR(content.data), content.n};
+	if (ret) {
+		*ret = content;
+		content.data = NULL;
+	}
 	return make_entry(ENTRY_FILE, &st, text);
 }
 

@@ -607,7 +607,7 @@ static json_t *inspect_storage(const char *device, const char *mount_point)
 	if (!*mount_point)
 		(void)umount2(top, 0);
 	return json_pack("{s:b, s:o*, s:I}", "usable", usable, "other_entry", other_entry,
-			 "free_bytes", (json_int_t)(fs.f_bavail * fs.f_frsize));
+			 "free_bytes", (json_int_t)fs.f_bavail * (json_int_t)fs.f_frsize);
 }
 
 static void mount_storage(const struct copy *copy)

@@ -168,6 +168,17 @@ static json_t *describe_profile(const json_t *profile)
 			 field_get_string(profile, "mount_options"));
 }
 
+/* "saw_listener" is true if a unit listens on the floating IP, which may be "". */
+static json_t *resolve_units(const json_t *input)
+{
+	json_t *resolved = check_alloc(unit_resolve(field_get_array(input, "units")));
+	bool saw_listener = unit_order_starts(json_object_get(resolved, "units"),
+					      field_get_string(input, "address"));
+
+	(void)json_object_set_new(resolved, "saw_listener", json_boolean(saw_listener));
+	return resolved;
+}
+
 static json_t *run_step(const json_t *parameters)
 {
 	const char *unit = field_get_string(parameters, "unit");
@@ -177,8 +188,7 @@ static json_t *run_step(const json_t *parameters)
 	json_auto_t *profile = NULL;
 
 	if (strcmp(step, "resolve") == 0 && json_array_size(field_get_array(input, "units")))
-		return unit_resolve(field_get_array(input, "units"),
-				    field_get_string(input, "address"));
+		return resolve_units(input);
 	if (strcmp(step, "inspect") == 0)
 		return inspect_unit(unit, parameters);
 	if (strcmp(step, "survey-files") == 0)

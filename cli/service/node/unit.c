@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Asks systemd about units, and finds the units that do the work of an application. */
-#include "cli/service/node/start.h"
+#include "cli/service/node/application.h"
 #include "include/proc.h"
 #include "lib/proc/cgroup.h"
 #include "lib/util/systemd_bus.h"
@@ -357,12 +357,11 @@ static const char *resolve_alias(const char *name)
 	return unit_get_string(name, UNIT_INTERFACE, "Id");
 }
 
-json_t *unit_resolve(const json_t *names, const char *address)
+json_t *unit_resolve(const json_t *names)
 {
 	json_auto_t *named = json_array(), *seen = json_array(), *done = json_array();
 	struct resolution r = {named, seen, done, json_array(), json_array(), json_array(), 0};
 	json_t *main_unit = NULL;
-	bool saw_listener;
 	const char *unit;
 
 	each_name (unit, names)
@@ -374,10 +373,8 @@ json_t *unit_resolve(const json_t *names, const char *address)
 	}
 	each_name (unit, done)
 		add_umbrellas_of(&r, unit);
-	saw_listener = unit_order_starts(r.units, address);
-	return json_pack("{s:o, s:O, s:o, s:o, s:b}", "units", r.units, "main", main_unit,
-			 "umbrellas", r.umbrellas, "shared", r.shared, "saw_listener",
-			 saw_listener);
+	return json_pack("{s:o, s:O, s:o, s:o}", "units", r.units, "main", main_unit, "umbrellas",
+			 r.umbrellas, "shared", r.shared);
 }
 
 /* ---- commands ---- */

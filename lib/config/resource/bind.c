@@ -39,7 +39,7 @@ static void check_bind_config(const struct config *config, uint16_t index,
 	const struct resource_config *r = &config->resources[index];
 	const struct bind_priv *priv = r->priv;
 
-	disk_check_mount_point(config, r, report);
+	disk_check_mount_point(config, r, priv->mount_point, report);
 	if (!bind_find_disk(config, r))
 		config_error(report, CONFIG_RESOURCE, r,
 			     "source must be below the mount_point of a disk resource of the same "
@@ -58,12 +58,15 @@ static bool adds_no_writer(const struct resource_config *)
 static void describe_resource(const struct config *, const struct resource_config *r,
 			      char ret[static RESOURCE_DESCRIPTION_SIZE])
 {
-	(void)snprintf(ret, RESOURCE_DESCRIPTION_SIZE, "%s", config_get_mount_point(r));
+	const struct bind_priv *priv = r->priv;
+
+	(void)snprintf(ret, RESOURCE_DESCRIPTION_SIZE, "%s", priv->mount_point);
 }
 
 const struct resource_type resource_bind = {
 	.name = "bind",
 	.purpose = PURPOSE_STORAGE,
+	.precedes_units = true,
 	.describe = describe_resource,
 	.keys = keys,
 	.priv_size = sizeof(struct bind_priv),

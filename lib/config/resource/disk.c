@@ -131,7 +131,7 @@ static bool in_same_volume_group(const struct disk_priv *a, const struct disk_pr
 }
 
 void disk_check_mount_point(const struct config *config, const struct resource_config *r,
-			    struct config_report *report)
+			    const char *path, struct config_report *report)
 {
 	const char *const needed[] = {"/bin",
 				      "/boot",
@@ -151,7 +151,6 @@ void disk_check_mount_point(const struct config *config, const struct resource_c
 				      "/var/log",
 				      config->state_directory,
 				      config->run_directory};
-	const char *path = config_get_mount_point(r);
 	size_t n = strcmp(path, "/") == 0 ? 0 : strlen(path);
 
 	for (size_t i = 0; i < sizeof needed / sizeof *needed; i++) {
@@ -172,7 +171,7 @@ static void check_disk_config(const struct config *config, uint16_t index,
 	const struct resource_config *r = &config->resources[index];
 	const struct disk_priv *priv = r->priv;
 
-	disk_check_mount_point(config, r, report);
+	disk_check_mount_point(config, r, disk_get_mount_point(r), report);
 	if (priv->lvm && (strncmp(priv->device, "/dev/", 5) != 0 ||
 			  strncmp(priv->device, "/dev/disk/", 10) == 0))
 		config_error(report, CONFIG_RESOURCE, r,

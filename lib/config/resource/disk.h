@@ -30,7 +30,7 @@ static inline const char *disk_get_mount_point(const struct resource_config *dis
 extern const struct config_type disk_path_type;
 /* Reports an error if the mount point would hide a directory that the node always needs. */
 void disk_check_mount_point(const struct config *config, const struct resource_config *r,
-			    struct config_report *report);
+			    const char *path, struct config_report *report);
 
 struct bind_priv {
 	char *source, *mount_point;
