@@ -90,7 +90,7 @@ HB       := hb/loader hb/udp hb/wire
 DISK     := disk/fs disk/quorum disk/scsi
 CONFIG   := lib/config lib/config/resource
 RESOURCE := lib/resource lib/resource/inspect
-CLI      := cli cli/commands cli/render cli/service
+CLI      := cli cli/commands cli/render cli/service cli/service/messages
 TOOL     := cli/tool cli/service/node cli/service/observer cli/simulate cli/archive
 MODULES  := $(addprefix lib/,collect ipc net proc proxy site startup status store util varlink) $(CONFIG) $(RESOURCE) \
             $(CORE) $(DAEMON) $(MANAGER) $(DRIVERS) $(HELPERS) $(HB) $(DISK) disk/volume fence/agents fence/run \
@@ -192,7 +192,7 @@ PACEMAKER_TOOLS := attrd_updater cibadmin crm_attribute crm_master crm_mon crm_n
 $(B)/bin/holdfast-ocf: $(B)/obj/agent/drivers/ocf/main.o $(call lib,agent/drivers/ocf lib/varlink lib/proc lib/util)
 	$(Q)mkdir -p $(@D)/pacemaker; for tool in $(PACEMAKER_TOOLS); do ln -sfn ../$(@F) $(@D)/pacemaker/$$tool; done
 	$(call own_link,$(call pkg,--libs libsystemd jansson))
-$(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) $(addprefix lib/,collect net proc store util varlink) $(CONFIG) $(RESOURCE) fence/run hb/wire $(CORE))
+$(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) cli/service/messages $(addprefix lib/,collect net proc store util varlink) $(CONFIG) $(RESOURCE) fence/run hb/wire $(CORE))
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle libbpf) $(EXPAT_LIBS) $(ZLIB_LIBS))
 $(B)/bin/holdfast-import: cli/import/holdfast-import # loads its modules from its own directory
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@

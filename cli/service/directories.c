@@ -48,22 +48,15 @@ void service_read_storage_options(struct service *s, const struct cli_args *args
 	s->migration->volume_bytes = (json_int_t)bytes;
 	s->migration->volume_group = cli_option_value(args, "volume-group");
 	s->migration->empty_disk = cli_option_value(args, "empty-disk");
-	s->migration->direct_volumes = json_array();
-	(void)json_object_set_new(s->options, "binds", json_array());
+	s->request.binds = message_keep(json_array());
 }
 
 /* ---- nodes ---- */
 
-static bool is_protected(const struct service *s)
-{
-	return field_get_bool(s->plan, "protected");
-}
-
 /* Returns the node that runs the service's group, or NULL. */
 static const char *get_owner(const struct service *s)
 {
-	const json_t *group = field_find_by_name(call_get_status(s->cli), "groups",
-						 field_get_string(s->plan, "group"));
+	const json_t *group = field_find_by_name(call_get_status(s->cli), "groups", s->plan.group);
 
 	return *field_get_string(group, "current") ? field_get_string(group, "current") : NULL;
 }
@@ -71,12 +64,12 @@ static const char *get_owner(const struct service *s)
 /* Any unit of a protected service may use the data, so all of them stop for the move. */
 static void include_all_units(struct service *s)
 {
-	json_t *units = json_object_get(s->plan, "service_units");
+	json_t *units = s->plan.units;
 
 	if (json_array_size(units) < 2)
 		return;
-	(void)snprintf(s->name, sizeof s->name, "%s", json_string_value(json_array_get(units, 0)));
-	s->resolved = NULL;
+	(void)snprintf(s->name, sizeof s->name, "%s", strings_get(units, 0));
+	s->resolved = message_empty(resolution);
 	service_resolve_units(s, units);
 	service_make_plan(s, "add-service");
 }
@@ -85,8 +78,9 @@ static void include_all_units(struct service *s)
 static void choose_nodes(struct service *s, const char *from)
 {
 	struct migration *m = s->migration;
-	const json_t *nodes = field_get_array(s->plan, "nodes"), *node;
-	const char *owner = is_protected(s) ? get_owner(s) : NULL;
+	const json_t *nodes = s->plan.nodes;
+	const char *node;
+	const char *owner = s->plan.is_protected ? get_owner(s) : NULL;
 	const char *first = from ?: owner ?: field_get_string(call_get_status(s->cli), "self");
 	size_t limit = m->kind == STORAGE_NEW_VOLUME ? 2 : NODES_MAX;
 
@@ -94,7 +88,7 @@ static void choose_nodes(struct service *s, const char *from)
 		service_refuse(s,
 			       "%s runs on %s. To use the data of %s, first run: "
 			       "holdfast group move %s %s",
-			       s->unit, owner, from, field_get_string(s->plan, "group"), from);
+			       s->unit, owner, from, s->plan.group, from);
 	if (!from && !owner && json_array_size(nodes) > limit)
 		service_refuse(s,
 			       "more than two nodes can run %s. Choose the data with --from NODE",
@@ -103,9 +97,9 @@ static void choose_nodes(struct service *s, const char *from)
 		service_refuse(s, "--from: %s cannot run the service", from);
 	if (string_array_contains(nodes, first))
 		m->nodes[m->n_nodes++] = first;
-	field_each (node, s->plan, "nodes")
-		if (m->n_nodes < limit && strcmp(json_string_value(node), first) != 0)
-			m->nodes[m->n_nodes++] = json_string_value(node);
+	each_string (node, s->plan.nodes)
+		if (m->n_nodes < limit && strcmp(node, first) != 0)
+			m->nodes[m->n_nodes++] = node;
 	if (m->kind == STORAGE_NEW_VOLUME && m->n_nodes < 2)
 		service_refuse(s, "a volume needs two nodes that can run the service");
 }
@@ -119,40 +113,37 @@ static bool is_inside(const char *path, const char *directory)
 	return strncmp(path, directory, n) == 0 && (!path[n] || path[n] == '/');
 }
 
+bool service_paths_overlap(const char *a, const char *b)
+{
+	return is_inside(a, b) || is_inside(b, a);
+}
+
 static bool is_on_storage(const struct service *s, const char *path)
 {
-	const json_t *point;
-	json_t *notes;
-	size_t i;
+	const char *point;
 
-	field_each (point, s->plan, "mount_points")
-		if (is_inside(path, json_string_value(point)))
+	each_string (point, s->plan.mount_points)
+		if (is_inside(path, point))
 			return true;
-	json_array_foreach (s->migration->direct_volumes, i, notes) {
-		if (is_inside(path, field_get_string(notes, "directory")))
+	each_item (volume, s->migration->direct_volumes)
+		if (is_inside(path, volume->notes.directory))
 			return true;
-	}
 	return false;
 }
 
 /* Returns the directory that holds `path` on that node. */
 static const char *inspect_directory(const struct service *s, size_t node, const char *path,
-				     struct contents *ret)
+				     struct directory_contents *ret)
 {
-	const json_t *found =
-		service_run_step(s, s->migration->nodes[node], s->unit, "inspect-directory",
-				 json_pack("{s:s, s:b}", "directory", path, "format",
-					   s->migration->kind == STORAGE_NEW_VOLUME));
+	const struct migration *m = s->migration;
+	json_t *input = message_json(storage_request, .directory = path,
+				     .format = m->kind == STORAGE_NEW_VOLUME);
 
-	if (!found)
+	*ret = message_decode(directory_contents, service_run_step(s, m->nodes[node], s->unit,
+								   "inspect-directory", input));
+	if (!ret->present)
 		service_refuse(s, "nothing was changed, because %s cannot be moved", path);
-	*ret = (struct contents){.bytes = field_get_int(found, "bytes"),
-				 .used_bytes = field_get_int(found, "used_bytes"),
-				 .files = field_get_int(found, "files"),
-				 .changed_wall_us = field_get_int(found, "changed_wall_us"),
-				 .was_moved = field_get_bool(found, "was_moved"),
-				 .has_private_parent = field_get_bool(found, "has_private_parent")};
-	return field_get_string(found, "directory");
+	return ret->directory;
 }
 
 static bool is_covered(const struct service *s, const char *path)
@@ -215,20 +206,18 @@ static bool may_choose_directory(const char *path)
 
 static void add_found_directories(struct service *s)
 {
-	json_t *path;
-	size_t i;
+	const char *path;
 
 	s->chooses_directories = true;
-	for (i = 0; i < s->migration->n_nodes; i++)
+	for (size_t i = 0; i < s->migration->n_nodes; i++)
 		if (!service_find_data(s, s->migration->nodes[i]) || s->problems)
 			service_refuse(
 				s, "nothing was changed. Correct these problems, and repeat this "
 				   "command");
 	s->chooses_directories = false;
-	json_array_foreach (s->data, i, path) {
-		if (may_choose_directory(json_string_value(path)))
-			(void)add_directory(s, json_string_value(path));
-	}
+	each_string (path, s->data)
+		if (may_choose_directory(path))
+			(void)add_directory(s, path);
 	(void)json_array_clear(s->data);
 }
 
@@ -241,30 +230,9 @@ static void add_named_directories(struct service *s, const char *list)
 			(void)add_directory(s, word);
 }
 
-/* Returns the guards of the moves that earlier commands have not brought into the configuration. */
-static struct guards read_pending_guards(const struct service *s)
+static void add_guarded_directories(struct service *s, const struct guard_list *guards)
 {
-	struct guards all = {0}, pending = {0};
-	const json_t *entry;
-
-	field_each (entry, s->resolved, "units")
-		service_read_guards(s, field_get_string(entry, "unit"),
-				    field_get_array(s->plan, "nodes"), &all);
-	if (all.silent_node)
-		service_refuse(
-			s,
-			"data can move only while %s is online, and has this version of Holdfast",
-			all.silent_node);
-	for (size_t i = 0; i < all.n; i++)
-		if (!string_array_contains(field_get_array(s->plan, "mount_points"),
-					   all.entries[i].directory))
-			pending.entries[pending.n++] = all.entries[i];
-	return pending;
-}
-
-static void add_guarded_directories(struct service *s, const struct guards *guards)
-{
-	for (const struct guard *g = guards->entries; g < guards->entries + guards->n; g++) {
+	each_item (g, *guards) {
 		struct data_directory *d = add_directory(s, g->directory);
 
 		if (!d || strcmp(d->path, g->directory) != 0)
@@ -282,9 +250,44 @@ static void choose_directories(struct service *s, const struct cli_args *args)
 
 	add_named_directories(s, replicate);
 	add_named_directories(s, cli_option_value(args, "data"));
-	s->migration->only_named = is_protected(s) && cli_has_option(args, "data");
+	s->migration->only_named = s->plan.is_protected && cli_has_option(args, "data");
 	if (!*replicate && !s->migration->only_named && !keeps_found)
 		add_found_directories(s);
+}
+
+static bool overlaps_chosen_directory(const struct migration *m, const char *path)
+{
+	for (size_t i = 0; i < m->n_directories; i++)
+		if (service_paths_overlap(m->directories[i].path, path))
+			return true;
+	return false;
+}
+
+/*
+ * A package upgrade may rename a unit, and its data are still those on the storage. This adds the
+ * guards that other units have on the chosen directories to guards->own, and then returns true.
+ */
+static bool inherit_guards(struct service *s, struct guards *guards)
+{
+	size_t before = guards->own.n;
+
+	each_item (guard, guards->foreign) {
+		bool is_known = false;
+
+		each_item (own, guards->own)
+			is_known |= strcmp(own->directory, guard->directory) == 0;
+		if (is_known || !overlaps_chosen_directory(s->migration, guard->directory))
+			continue;
+		if (!guard->complete)
+			service_refuse(
+				s,
+				"%s was partly copied for %s. Undo that: holdfast service remove %s",
+				guard->directory, guard->unit, guard->unit);
+		if (s->migration->kind == STORAGE_NEW_VOLUME)
+			service_adopt_volume_of_guard(s, guard);
+		list_append(guards->own, *guard);
+	}
+	return guards->own.n > before;
 }
 
 /* ---- the node whose data count ---- */
@@ -305,7 +308,7 @@ static void choose_source(struct service *s)
 	fputs("Several nodes have data, and the service will use only those of one:\n",
 	      s->cli->err);
 	for (size_t i = 0; i < m->n_nodes; i++) {
-		const struct contents sum = service_sum_contents(m, i);
+		const struct directory_contents sum = service_sum_contents(m, i);
 
 		text_printf(s->cli->err, "  %s: %d files, %s, last changed %s\n", m->nodes[i],
 			    (int)sum.files, text_bytes(sum.used_bytes),
@@ -322,7 +325,7 @@ static void check_source(const struct service *s)
 
 	for (size_t i = 0; i < m->n_directories; i++) {
 		const struct data_directory *d = &m->directories[i];
-		const struct contents *there = &d->contents[m->source];
+		const struct directory_contents *there = &d->contents[m->source];
 
 		if (d->complete)
 			continue;
@@ -361,37 +364,35 @@ static void check_owner_has_data(const struct service *s)
 					       "those, first run: holdfast group move %s %s. To "
 					       "begin without them, add --from %s",
 					       d->path, m->nodes[m->source], m->nodes[i],
-					       field_get_string(s->plan, "group"), m->nodes[i],
-					       m->nodes[m->source]);
+					       s->plan.group, m->nodes[i], m->nodes[m->source]);
 }
 
 /* ---- the storage ---- */
 
-static const json_t *inspect_storage(const struct service *s, size_t node, const char *device,
-				     const char *mount_point)
+static struct storage_state inspect_storage(const struct service *s, size_t node,
+					    const char *device, const char *mount_point)
 {
 	const json_t *found = service_run_step(
 		s, s->migration->nodes[node], s->unit, "inspect-storage",
-		json_pack("{s:s, s:s}", "device", device, "mount_point", mount_point));
+		message_json(storage_request, .device = device, .mount_point = mount_point));
 
 	if (!found)
 		service_refuse(s, "nothing was changed, because %s cannot be used", device);
-	return found;
+	return message_decode(storage_state, found);
 }
 
 /* The service may already have data on the file system, and would fail if it became full. */
-static void check_free_space(const struct service *s, const json_t *storage)
+static void check_free_space(const struct service *s, const struct storage_state *storage)
 {
 	const struct migration *m = s->migration;
 	json_int_t needed = service_sum_contents(m, m->source).used_bytes;
 
-	if (needed > field_get_int(storage, "free_bytes"))
+	if (needed > storage->free_bytes)
 		service_refuse(
 			s,
 			"the data need %s, but %s has only %s free. Enlarge it, or delete what an "
 			"interrupted copy has left in its directory " COPIES_DIRECTORY,
-			text_bytes(needed), m->device,
-			text_bytes(field_get_int(storage, "free_bytes")));
+			text_bytes(needed), m->device, text_bytes(storage->free_bytes));
 }
 
 static void check_new_disk(const struct service *s)
@@ -399,11 +400,11 @@ static void check_new_disk(const struct service *s)
 	const struct migration *m = s->migration;
 
 	for (size_t i = 0; i < m->n_nodes; i++) {
-		const json_t *found = inspect_storage(s, i, m->device, "");
+		const struct storage_state found = inspect_storage(s, i, m->device, "");
 
-		if (field_get_bool(found, "copying"))
+		if (found.copying)
 			continue;
-		if (!field_get_bool(found, "usable"))
+		if (!found.usable)
 			service_refuse(
 				s,
 				"the top directory of %s must belong to root, and be writable "
@@ -411,54 +412,52 @@ static void check_new_disk(const struct service *s)
 				"--mount-point DIR, and leave out --data",
 				m->device);
 		/* Those may be the current data, and the node's own an outdated original. */
-		if (!s->mount_point && json_object_get(found, "other_entry"))
+		if (!s->mount_point && *found.other_entry)
 			service_refuse(s,
 				       "%s already has files, such as %s. Name the directory to "
 				       "which they belong with --mount-point DIR, or delete them",
-				       m->device, field_get_string(found, "other_entry"));
+				       m->device, found.other_entry);
 		if (i == m->source)
-			check_free_space(s, found);
+			check_free_space(s, &found);
 	}
 }
 
-static void use_disk_of_group(struct migration *m, const json_t *disk)
+static void use_disk_of_group(struct migration *m, const struct planned_disk *disk)
 {
 	m->kind = STORAGE_OF_GROUP;
-	m->device = field_get_string(disk, "device");
-	m->mount_point = field_get_string(disk, "mount_point");
+	m->device = disk->device;
+	m->mount_point = disk->mount_point;
 }
 
 /* Uses a file system of the group if only root controls it. Returns whether it does. */
-static bool try_disk_of_group(struct service *s, const json_t *disk)
+static bool try_disk_of_group(struct service *s, const struct planned_disk *disk)
 {
 	struct migration *m = s->migration;
-	const json_t *found = inspect_storage(s, m->source, field_get_string(disk, "device"),
-					      field_get_string(disk, "mount_point"));
-	const char *group = field_get_string(s->plan, "group");
+	const struct storage_state found =
+		inspect_storage(s, m->source, disk->device, disk->mount_point);
+	const char *group = s->plan.group;
 
-	if (field_get_bool(found, "unmounted") && get_owner(s) &&
-	    strcmp(get_owner(s), m->nodes[m->source]) != 0)
+	if (found.unmounted && get_owner(s) && strcmp(get_owner(s), m->nodes[m->source]) != 0)
 		service_refuse(s, "the data are on %s. First run: holdfast group move %s %s",
 			       m->nodes[m->source], group, m->nodes[m->source]);
-	if (field_get_bool(found, "unmounted"))
+	if (found.unmounted)
 		service_refuse(s,
 			       "the storage of group %s is not mounted. First run: "
 			       "holdfast resource start %s",
-			       group, field_get_string(disk, "resource"));
-	if (!field_get_bool(found, "usable"))
+			       group, disk->resource);
+	if (!found.usable)
 		return false;
 	use_disk_of_group(m, disk);
-	check_free_space(s, found);
+	check_free_space(s, &found);
 	return true;
 }
 
 static bool find_disk_of_group(struct service *s, const struct guard *earlier)
 {
 	struct migration *m = s->migration;
-	const json_t *disk;
 
-	field_each (disk, s->plan, "disks") {
-		const char *device = field_get_string(disk, "device");
+	each_item (disk, s->plan.disks) {
+		const char *device = disk->device;
 
 		if (earlier && strcmp(earlier->device, device) != 0)
 			continue;
@@ -477,9 +476,9 @@ static bool find_disk_of_group(struct service *s, const struct guard *earlier)
 
 static _Noreturn void refuse_without_storage(const struct service *s)
 {
-	const char *group = field_get_string(s->plan, "group");
+	const char *group = s->plan.group;
 
-	if (json_array_size(field_get_array(s->plan, "disks")))
+	if (s->plan.disks.n)
 		service_refuse(
 			s,
 			"the storage of group %s cannot take another directory, because an account "
@@ -492,13 +491,12 @@ static _Noreturn void refuse_without_storage(const struct service *s)
 static void choose_storage(struct service *s, const struct guard *earlier)
 {
 	struct migration *m = s->migration;
-	const json_t *new_disk = field_get_object(s->plan, "new_disk");
 
-	if (new_disk) {
-		m->device = field_get_string(new_disk, "device");
+	if (s->plan.new_disk.present) {
+		m->device = s->plan.new_disk.device;
 		check_new_disk(s);
 	} else if (m->kind == STORAGE_NEW_VOLUME) {
-		if (!m->volume_exists && is_protected(s) && find_disk_of_group(s, earlier))
+		if (!m->volume_exists && s->plan.is_protected && find_disk_of_group(s, earlier))
 			return;
 		if (!m->volume_exists && earlier)
 			service_refuse_guard(s, earlier);
@@ -514,31 +512,35 @@ static void choose_storage(struct service *s, const struct guard *earlier)
 
 /* ---- the plan ---- */
 
-static void set_input_of_plan(const struct service *s)
+static void set_input_of_plan(struct service *s)
 {
 	const struct migration *m = s->migration;
-	json_t *volumes = json_copy(m->direct_volumes), *binds = json_array();
-	json_auto_t *storage = json_string(m->mount_point);
+	struct plan_request *request = &s->request;
 
+	s->volumes = m->direct_volumes;
+	each_item (volume, m->direct_volumes)
+		list_append(request->replicas,
+			    (struct planned_volume){.volume = volume->name,
+						    .directory = volume->notes.directory});
 	for (size_t i = 0; i < m->n_directories; i++)
-		(void)json_array_append_new(binds, json_string(m->directories[i].path));
+		strings_append(request->binds, m->directories[i].path);
+	request->storage = m->mount_point ?: "";
 	if (*m->volume) {
-		storage = json_sprintf(STORAGE_MOUNT_POINTS "/%s", m->volume);
-		(void)json_array_append_new(volumes, json_pack("{s:s, s:O}", "volume", m->volume,
-							       "directory", storage));
+		request->storage = message_format(STORAGE_MOUNT_POINTS "/%s", m->volume);
+		list_append(request->replicas,
+			    (struct planned_volume){.volume = m->volume,
+						    .directory = request->storage});
 	}
-	(void)json_object_update_new(s->options, json_pack("{s:o, s:o, s:O*}", "replicas", volumes,
-							   "binds", binds, "storage", storage));
 }
 
 static void accept_or_refuse_no_directory(struct service *s)
 {
-	if (is_protected(s) && json_array_size(field_get_array(s->plan, "mount_points")))
+	if (s->plan.is_protected && json_array_size(s->plan.mount_points))
 		service_refuse(s,
 			       "these data of %s are already on the storage of its group. If it is "
 			       "stopped, run: holdfast group start %s",
-			       s->unit, field_get_string(s->plan, "group"));
-	if (is_protected(s) || s->migration->kind == STORAGE_NEW_VOLUME)
+			       s->unit, s->plan.group);
+	if (s->plan.is_protected || s->migration->kind == STORAGE_NEW_VOLUME)
 		service_refuse(
 			s,
 			"no data of %s were found in /var, /srv or /opt. Name their directories: "
@@ -556,31 +558,39 @@ void service_plan_migration(struct service *s, const struct cli_args *args)
 	struct guards guards;
 
 	include_all_units(s);
-	guards = read_pending_guards(s);
-	for (size_t i = 0; i < guards.n; i++)
-		if (!from && !guards.entries[i].complete)
-			from = guards.entries[i].source;
+	guards = service_read_pending_guards(s);
+	if (guards.silent_node)
+		service_refuse(
+			s,
+			"data can move only while %s is online, and has this version of Holdfast",
+			guards.silent_node);
+	each_item (guard, guards.own)
+		if (!from && !guard->complete)
+			from = guard->source;
 	choose_nodes(s, from);
 	if (m->kind == STORAGE_NEW_VOLUME)
 		service_adopt_volumes(s);
 	else
 		service_refuse_unused_volumes(s);
-	add_guarded_directories(s, &guards);
-	choose_directories(s, args);
-	if (!m->n_directories && !json_array_size(m->direct_volumes)) {
+	do {
+		m->n_directories = 0;
+		add_guarded_directories(s, &guards.own);
+		choose_directories(s, args);
+	} while (inherit_guards(s, &guards));
+	if (!m->n_directories && !m->direct_volumes.n) {
 		accept_or_refuse_no_directory(s);
 		return;
 	}
-	if (!from && !(is_protected(s) && get_owner(s)))
+	if (!from && !(s->plan.is_protected && get_owner(s)))
 		choose_source(s);
 	else if (!from)
 		check_owner_has_data(s);
 	check_source(s);
 	if (m->n_directories)
-		choose_storage(s, guards.n ? &guards.entries[0] : NULL);
-	for (size_t i = 0; i < guards.n; i++)
-		if (strcmp(guards.entries[i].device, m->device) != 0)
-			service_refuse_guard(s, &guards.entries[i]);
+		choose_storage(s, guards.own.items);
+	each_item (guard, guards.own)
+		if (strcmp(guard->device, m->device) != 0)
+			service_refuse_guard(s, guard);
 	set_input_of_plan(s);
 }
 
@@ -595,7 +605,7 @@ static void print_directory(const struct service *s, const struct data_directory
 	}
 	text_printf(out, "%s will be copied from %s to %s.\n", d->path, m->nodes[m->source],
 		    m->device);
-	for (size_t i = 0; is_protected(s) && i < m->n_nodes; i++)
+	for (size_t i = 0; s->plan.is_protected && i < m->n_nodes; i++)
 		if (i != m->source && d->contents[i].files)
 			text_printf(out, "The %d files that %s has there will not be copied.\n",
 				    (int)d->contents[i].files, m->nodes[i]);
@@ -604,22 +614,18 @@ static void print_directory(const struct service *s, const struct data_directory
 void service_print_migration(const struct service *s, FILE *out)
 {
 	const struct migration *m = s->migration;
-	json_t *notes;
-	size_t i;
 
-	for (i = 0; i < 2; i++)
+	for (size_t i = 0; i < 2; i++)
 		if (m->lacks_group[i])
 			text_printf(out, "On %s, %s will become volume group %s.\n", m->nodes[i],
 				    m->empty_disk, m->volume_group);
 	if (*m->volume && !m->volume_exists)
 		text_printf(out, "Volume %s will be created (%s).\n", m->volume,
 			    text_bytes(m->volume_bytes));
-	json_array_foreach (m->direct_volumes, i, notes) {
+	each_item (volume, m->direct_volumes)
 		text_printf(out, "Volume %s already has the data of %s, and keeps them.\n",
-			    field_get_string(notes, "volume"),
-			    field_get_string(notes, "directory"));
-	}
-	for (i = 0; i < m->n_directories; i++)
+			    volume->name, volume->notes.directory);
+	for (size_t i = 0; i < m->n_directories; i++)
 		print_directory(s, &m->directories[i], out);
 	if (!service_sum_contents(m, m->source).bytes)
 		return;
@@ -634,18 +640,16 @@ void service_describe_migration(const struct service *s, json_t *result)
 {
 	const struct migration *m = s->migration;
 	json_t *volumes = json_array(), *directories = json_array();
-	const json_t *notes;
 
-	field_each (notes, s->options, "replicas")
-		if (field_get_bool(notes, "complete") && json_object_get(notes, "directory"))
-			(void)json_array_append_new(
-				volumes,
-				json_pack("{s:s, s:s}", "volume", field_get_string(notes, "volume"),
-					  "directory", field_get_string(notes, "directory")));
+	each_item (volume, s->volumes)
+		if (volume->notes.complete && *volume->notes.directory)
+			(void)json_array_append_new(volumes, json_pack("{s:s, s:s}", "volume",
+								       volume->name, "directory",
+								       volume->notes.directory));
 	for (size_t i = 0; m && i < m->n_directories; i++) {
 		const char *path = m->directories[i].path;
 
-		(void)json_array_append_new(directories, json_string(path));
+		strings_append(directories, path);
 		if (service_is_volume(m->device))
 			(void)json_array_append_new(volumes,
 						    json_pack("{s:s, s:s}", "volume",
@@ -660,10 +664,9 @@ void service_print_storage_advice(const struct service *s)
 {
 	FILE *err = s->cli->err;
 	bool must_be_named = false;
-	json_t *path;
-	size_t i;
+	const char *path;
 
-	if (json_array_size(field_get_array(s->plan, "mount_points")) || s->migration) {
+	if (json_array_size(s->plan.mount_points) || s->migration) {
 		fputs("- Name them with --data DIR,... to move them to the storage of the group.\n",
 		      err);
 		return;
@@ -671,9 +674,8 @@ void service_print_storage_advice(const struct service *s)
 	fputs("- Add --disk DEVICE to move the data to a shared disk that has a file system.\n"
 	      "- Add --replicate to move the data to a volume, which DRBD replicates.\n",
 	      err);
-	json_array_foreach (s->data, i, path) {
-		must_be_named |= !may_choose_directory(json_string_value(path));
-	}
+	each_string (path, s->data)
+		must_be_named |= !may_choose_directory(path);
 	if (must_be_named)
 		fputs("  With either, name the directories outside /var, /srv and /opt with "
 		      "--data DIR,...\n",

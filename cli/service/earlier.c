@@ -5,42 +5,54 @@
 #include "cli/text.h"
 #include "include/status.h"
 
-static void add_guard(const struct service *s, struct guards *guards, const json_t *found)
+static void merge_guard(struct guard_list *guards, const struct guard *guard)
 {
-	const struct guard guard = {.directory = field_get_string(found, "directory"),
-				    .device = field_get_string(found, "device"),
-				    .mount_point = field_get_string(found, "mount_point"),
-				    .source = field_get_string(found, "source"),
-				    .path = field_get_string(found, "path"),
-				    .complete = json_object_get(found, "complete")};
-	size_t i = 0;
-
-	while (i < guards->n && strcmp(guards->entries[i].directory, guard.directory) != 0)
-		i++;
-	if (i == sizeof guards->entries / sizeof *guards->entries)
-		service_refuse(s, "%s has too many files like %s", s->unit, guard.path);
-	if (i == guards->n)
-		guards->entries[guards->n++] = guard;
-	else if (guard.complete)
-		guards->entries[i] = guard;
+	each_item (known, *guards) {
+		if (strcmp(known->directory, guard->directory) != 0)
+			continue;
+		if (guard->complete)
+			*known = *guard;
+		return;
+	}
+	list_append(*guards, *guard);
 }
 
-void service_read_guards(const struct service *s, const char *unit, const json_t *nodes,
-			 struct guards *guards)
+/* Reads the guards on the array of `nodes`. Those of `unit` and of s->resolved are its own. */
+static struct guards read_guards(const struct service *s, const char *unit, const json_t *nodes)
 {
-	/* A node with an earlier version does not know the step, which not every caller minds. */
-	struct cli quiet = cli_copy_quiet(s->cli);
+	struct guards guards = {0};
+	const char *node;
 
-	for (size_t i = 0; i < json_array_size(nodes); i++) {
-		const char *node = json_string_value(json_array_get(nodes, i));
-		const json_t *found, *reply = service_run_step(&(struct service){.cli = &quiet},
-							       node, unit, "list-guards", NULL);
+	each_string (node, nodes) {
+		const struct guard_report report = message_decode(
+			guard_report, service_try_step(s, node, unit, "list-guards", NULL));
 
-		if (!reply)
-			guards->silent_node = node;
-		field_each (found, reply, "guards")
-			add_guard(s, guards, found);
+		if (!report.present)
+			guards.silent_node = node;
+		each_item (guard, report.guards) {
+			bool is_own = strcmp(guard->unit, unit) == 0;
+
+			each_item (entry, s->resolved.units)
+				is_own |= strcmp(guard->unit, entry->unit) == 0;
+			merge_guard(is_own ? &guards.own : &guards.foreign, guard);
+		}
 	}
+	return guards;
+}
+
+struct guards service_read_pending_guards(const struct service *s)
+{
+	const struct guards all = read_guards(s, s->unit, s->plan.nodes);
+	struct guards pending = {.silent_node = all.silent_node};
+
+	each_item (guard, all.own)
+		if (!string_array_contains(s->plan.mount_points, guard->directory))
+			list_append(pending.own, *guard);
+	each_item (guard, all.foreign)
+		if (!string_array_contains(s->plan.mount_points, guard->directory) &&
+		    !string_array_contains(s->plan.foreign_mount_points, guard->directory))
+			list_append(pending.foreign, *guard);
+	return pending;
 }
 
 void service_refuse_guard(const struct service *s, const struct guard *guard)
@@ -56,7 +68,7 @@ void service_refuse_guard(const struct service *s, const struct guard *guard)
 		service_refuse(s,
 			       "%s was partly copied to %s. Add %s%s to continue, or undo that "
 			       "with: holdfast service remove %s",
-			       guard->directory, guard->device, option, value, s->unit);
+			       guard->directory, guard->device, option, value, guard->unit);
 	service_refuse(
 		s,
 		"the data of %s were copied to %s%s. Add %s%s to use them. If they are obsolete or "
@@ -69,35 +81,49 @@ void service_refuse_guard(const struct service *s, const struct guard *guard)
 
 void service_refuse_unused_volumes(const struct service *s)
 {
-	json_auto_t *volumes = NULL;
-	json_t *notes;
-	size_t i;
+	struct service_volume_list volumes = {0};
 
 	if (json_array_size(field_get_array(call_get_status(s->cli), "volumes")))
-		volumes = service_list_volumes(s);
-	json_array_foreach (volumes, i, notes) {
-		if (!field_get_bool(notes, "in_use"))
-			service_refuse(
-				s,
-				"the data of %s were %scopied to volume %s. Add --replicate, or %s",
-				s->unit, field_get_bool(notes, "complete") ? "" : "partly ",
-				field_get_string(notes, "volume"),
-				field_get_bool(notes, "complete")
-					? "delete the volume if its data are obsolete"
-					: "undo that with holdfast service remove");
+		volumes = service_list_volumes(s, s->unit);
+	each_item (volume, volumes) {
+		if (volume->in_use)
+			continue;
+		if (volume->notes.complete)
+			service_refuse(s,
+				       "the data of %s were copied to volume %s. Add --replicate, "
+				       "or delete the volume if its data are obsolete",
+				       s->unit, volume->name);
+		service_refuse(s,
+			       "the data of %s were partly copied to volume %s. Add --replicate, "
+			       "or undo that with holdfast service remove",
+			       s->unit, volume->name);
 	}
 }
 
 void service_refuse_unused_copies(const struct service *s)
 {
-	const json_t *points = field_get_array(s->plan, "mount_points");
-	struct guards guards = {0};
+	const struct guards guards = service_read_pending_guards(s);
 
-	service_read_guards(s, s->unit, field_get_array(s->plan, "nodes"), &guards);
-	for (size_t i = 0; i < guards.n; i++)
-		if (!string_array_contains(points, guards.entries[i].directory))
-			service_refuse_guard(s, &guards.entries[i]);
+	if (guards.own.n)
+		service_refuse_guard(s, &guards.own.items[0]);
 	service_refuse_unused_volumes(s);
+}
+
+void service_refuse_outdated_originals(const struct service *s)
+{
+	json_auto_t *paths = json_array();
+	struct guards guards;
+	const char *path;
+
+	strings_add_all(paths, s->data);
+	strings_add_all(paths, s->request.local_directories);
+	if (s->plan.is_protected || !json_array_size(paths))
+		return;
+	guards = service_read_pending_guards(s);
+	each_item (guard, guards.foreign)
+		each_string (path, paths)
+			if (guard->complete && service_paths_overlap(path, guard->directory))
+				service_refuse_guard(s, guard);
 }
 
 /* ---- service remove ---- */
@@ -123,24 +149,24 @@ static _Noreturn void refuse_undo(const struct service *s)
 
 static void find_unfinished_volume(const struct service *s, struct migration *m)
 {
-	const json_t *notes;
-
-	field_each (notes, s->options, "replicas") {
-		if (field_get_bool(notes, "in_use"))
+	each_item (volume, s->volumes) {
+		if (volume->in_use)
 			continue;
-		if (field_get_bool(notes, "complete"))
+		if (volume->notes.complete)
 			refuse_undo(s);
 		m->kind = STORAGE_NEW_VOLUME;
-		service_use_volume(m, field_get_string(notes, "volume"));
+		service_use_volume(m, volume->name);
 	}
 }
 
 /* Mounting a disk is safe only if no node uses it. Otherwise the copy must stay there. */
 static bool is_disk_unused(const struct service *s, const json_t *nodes, const char *device)
 {
-	for (size_t i = 0; i < json_array_size(nodes); i++)
-		if (!service_run_step(s, json_string_value(json_array_get(nodes, i)), s->unit,
-				      "inspect-storage", json_pack("{s:s}", "device", device)))
+	const char *node;
+
+	each_string (node, nodes)
+		if (!service_run_step(s, node, s->unit, "inspect-storage",
+				      message_json(storage_request, .device = device)))
 			return false;
 	return true;
 }
@@ -149,15 +175,14 @@ bool service_find_unfinished_copy(struct service *s)
 {
 	struct migration *m = calloc(1, sizeof *m);
 	json_t *nodes = list_hosts(s);
-	struct guards guards = {0};
+	const struct guards guards = read_guards(s, s->unit, nodes);
 	bool can_delete;
 
 	if (!m)
 		service_refuse(s, "out of memory");
 	s->migration = m;
 	find_unfinished_volume(s, m);
-	service_read_guards(s, s->unit, nodes, &guards);
-	for (const struct guard *g = guards.entries; g < guards.entries + guards.n; g++) {
+	each_item (g, guards.own) {
 		if (g->complete && *m->volume && strcmp(g->device, m->device) == 0)
 			refuse_undo(s);
 		if (g->complete || m->n_directories == DIRECTORIES_MAX ||
@@ -178,26 +203,23 @@ bool service_find_unfinished_copy(struct service *s)
 		     (!service_is_volume(m->device) && is_disk_unused(s, nodes, m->device));
 	for (size_t i = 0; i < m->n_directories; i++)
 		m->directories[i].attempted = can_delete;
-	s->plan = json_pack("{s:o}", "nodes", nodes);
+	s->plan.nodes = nodes;
 	return true;
 }
 
 void service_print_kept_data(const struct service *s, const char *unit)
 {
 	json_auto_t *nodes = list_hosts(s);
-	struct guards guards = {0};
-	const json_t *notes;
+	const struct guards guards = read_guards(s, unit, nodes);
 
-	field_each (notes, s->options, "replicas")
-		if (json_object_get(notes, "directory"))
+	each_item (volume, s->volumes)
+		if (*volume->notes.directory)
 			text_printf(s->cli->out, "The data of %s stay on volume %s.\n",
-				    field_get_string(notes, "directory"),
-				    field_get_string(notes, "volume"));
-	service_read_guards(s, unit, nodes, &guards);
-	for (size_t i = 0; i < guards.n; i++)
+				    volume->notes.directory, volume->name);
+	each_item (guard, guards.own)
 		text_printf(s->cli->out, "The data of %s stay on %s, below " COPIES_DIRECTORY ".\n",
-			    guards.entries[i].directory, guards.entries[i].device);
-	if (guards.n || json_array_size(field_get_array(s->options, "replicas")))
+			    guard->directory, guard->device);
+	if (guards.own.n || s->volumes.n)
 		text_printf(s->cli->out,
 			    "It starts only while they are mounted there. See: systemctl cat %s\n",
 			    unit);

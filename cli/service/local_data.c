@@ -12,53 +12,51 @@
 void service_read_local_data_option(struct service *s, const char *value)
 {
 	_cleanup_free_ char *list = NULL;
-	json_t *directories;
 
 	s->local_data = value && !*value;
 	if (!value || !*value)
 		return;
 	list = strdup(value);
-	directories = json_array();
+	s->request.local_directories = message_keep(json_array());
 	for (char *rest = list, *path; (path = strsep(&rest, ","));) {
 		size_t length = strlen(path);
 
 		while (length > 1 && path[length - 1] == '/')
 			path[--length] = '\0';
-		if (*path != '/' || json_array_append_new(directories, json_string(path)) < 0)
-			cli_usage_error(s->cli, "--local-data needs full paths in UTF-8, not '%s'",
-					path);
+		if (*path != '/')
+			cli_usage_error(s->cli, "--local-data needs full paths, not '%s'", path);
+		strings_append(s->request.local_directories, path);
 	}
-	(void)json_object_set_new(s->options, "local_directories", directories);
 }
 
 void service_print_local_directories(const struct service *s, FILE *out)
 {
-	const json_t *path;
+	const char *path;
 
-	field_each (path, s->options, "local_directories")
-		text_printf(out, "Each node keeps its own %s.\n", json_string_value(path));
+	each_string (path, s->request.local_directories)
+		text_printf(out, "Each node keeps its own %s.\n", path);
 }
 
 /* Each unit on each node has its own list, and a search may precede the choice of the storage. */
 static bool is_listed_as_data(const struct service *s, const char *path)
 {
 	return string_array_contains(s->data, path) ||
-	       string_array_contains(field_get_array(s->plan, "mount_points"), path);
+	       string_array_contains(s->plan.mount_points, path);
 }
 
 void service_print_writable_directories(const struct service *s, FILE *out)
 {
 	const char *path;
 
-	if (s->local_data || field_equals(s->plan, "protection", "clone"))
+	if (s->local_data || service_is_clone(s))
 		return;
-	for (size_t i = 0; (path = json_string_value(json_array_get(s->used, i))); i++)
+	each_string (path, s->used)
 		if (!is_listed_as_data(s, path))
 			text_printf(out,
 				    "It has files in %s, which will not move with it. Check "
 				    "whether it needs them.\n",
 				    path);
-	for (size_t i = 0; (path = json_string_value(json_array_get(s->writable, i))); i++)
+	each_string (path, s->writable)
 		if (!is_listed_as_data(s, path) && !string_array_contains(s->used, path))
 			text_printf(out, "It can also write to %s, which will not move with it.\n",
 				    path);
@@ -72,14 +70,13 @@ void service_print_writable_directories(const struct service *s, FILE *out)
 
 void service_print_data(const struct service *s, FILE *out)
 {
-	const json_t *path;
+	const char *path;
 
-	field_each (path, s->plan, "mount_points")
-		if (fnmatch(STORAGE_MOUNT_POINTS "/*", json_string_value(path), 0) != 0)
-			text_printf(out, "The data in %s will move with it.\n",
-				    json_string_value(path));
-	for (size_t i = 0; (path = json_array_get(s->data, i)); i++)
-		text_printf(out, "Each node keeps its own %s.\n", json_string_value(path));
+	each_string (path, s->plan.mount_points)
+		if (fnmatch(STORAGE_MOUNT_POINTS "/*", path, 0) != 0)
+			text_printf(out, "The data in %s will move with it.\n", path);
+	each_string (path, s->data)
+		text_printf(out, "Each node keeps its own %s.\n", path);
 	service_print_local_directories(s, out);
 	service_print_writable_directories(s, out);
 }
@@ -91,8 +88,8 @@ void service_accept_local_directories(const struct service *s)
 	if (!service_is_config_active(cli, s->old_text))
 		cli_fail_exit(cli, CLI_FAILED, "Conflict",
 			      "the configuration has changed meanwhile. Repeat this command");
-	if (!field_equals(s->plan, "text", s->old_text) &&
-	    !service_apply_text(cli, field_get_string(s->plan, "text"), NULL, PRINT_ON_FAILURE))
+	if (strcmp(s->plan.text, s->old_text) != 0 &&
+	    !service_apply_text(cli, s->plan.text, NULL, PRINT_ON_FAILURE))
 		cli_fail_exit(cli, cli->failure ?: CLI_FAILED, "NotApplied",
 			      "the new configuration was not confirmed. Check: holdfast status");
 }

@@ -62,7 +62,7 @@ static bool run_command(const struct service *s, const char *const words[])
 
 static json_t *make_notes(const struct service *s, bool complete)
 {
-	json_auto_t *notes = json_pack("{s:s, s:b}", "unit", s->unit, "complete", complete);
+	json_auto_t *notes = message_json(volume_notes, .unit = s->unit, .complete = complete);
 	_cleanup_free_ char *text = json_dumps(notes, JSON_COMPACT);
 
 	return json_string(text);
@@ -109,8 +109,8 @@ static bool prepare_volume(struct service *s)
 	for (size_t i = 0; i < 2; i++)
 		if (m->lacks_group[i] &&
 		    !service_run_step(s, m->nodes[i], s->unit, "use-empty-disk",
-				      json_pack("{s:s, s:s}", "device", m->empty_disk,
-						"volume_group", m->volume_group)))
+				      message_json(storage_request, .device = m->empty_disk,
+						   .volume_group = m->volume_group)))
 			return fail(s, "cannot create volume group %s", m->volume_group);
 	volume_configure_storage(s->cli, m->volume_group);
 	return m->volume_exists || create_volume(s);
@@ -157,44 +157,58 @@ static bool is_volume_unused(const struct migration *m)
 	return *m->volume && !m->volume_complete && !has_complete_directory(m);
 }
 
-static json_t *describe_job(const struct migration *m, const struct data_directory *d, enum job job)
+static struct copy_job describe_job(const struct migration *m, const struct data_directory *d,
+				    enum job job)
 {
-	return json_pack("{s:s, s:s, s:s, s:I, s:b, s:b, s:b}", "directory", d->path, "device",
-			 m->device, "mount_point", m->mount_point ?: "", "since",
-			 job == LAST_PASS ? d->since : 0, "format",
-			 job == FIRST_PASS && d == m->directories && is_volume_unused(m), "replace",
-			 job != LAST_PASS && d->guarded, "discard", job == DISCARD);
+	return (struct copy_job){
+		.directory = d->path,
+		.device = m->device,
+		.mount_point = m->mount_point,
+		.since = job == LAST_PASS ? d->since : 0,
+		.format = job == FIRST_PASS && d == m->directories && is_volume_unused(m),
+		.replace = job != LAST_PASS && d->guarded,
+		.discard = job == DISCARD,
+	};
+}
+
+static struct copy_progress run_copy_step(const struct service *s, const char *step,
+					  const struct copy_job *job)
+{
+	const char *node = s->migration->nodes[s->migration->source];
+
+	return message_decode(copy_progress, service_run_step(s, node, s->unit, step,
+							      message_encode(copy_job, job)));
 }
 
 static bool end_copy(const struct service *s, const char *node)
 {
 	return service_run_step(s, node, s->unit, "end-copy",
-				json_pack("{s:s}", "device", s->migration->device));
+				message_json(storage_request, .device = s->migration->device));
 }
 
 /* Runs a job on the source node to its end. Only a copy can be interrupted. */
 static bool run_job(struct service *s, struct data_directory *d, enum job job)
 {
 	const char *node = s->migration->nodes[s->migration->source];
-	json_auto_t *input = describe_job(s->migration, d, job);
-	const json_t *state = service_run_step(s, node, s->unit, "begin-copy", json_incref(input));
+	const struct copy_job input = describe_job(s->migration, d, job);
+	struct copy_progress state = run_copy_step(s, "begin-copy", &input);
 	char what[SERVICE_LINE_SIZE];
 	int shown = job == DISCARD ? 100 : -1;
 
 	(void)snprintf(what, sizeof what, "%s %s",
 		       job == LAST_PASS ? "Copying the last changes of" : "Copying", d->path);
-	d->since = field_get_int(state, "since");
-	while (state && !field_get_bool(state, "done")) {
+	d->since = state.since;
+	while (state.present && !state.done) {
 		(void)poll(NULL, 0, POLL_MS);
 		if (job != DISCARD && service_is_interrupted(s))
 			break;
-		show_progress(s, what, (int)field_get_int(state, "percent") % 100, &shown);
-		state = service_run_step(s, node, s->unit, "describe-copy", json_incref(input));
+		show_progress(s, what, (int)state.percent % 100, &shown);
+		state = run_copy_step(s, "describe-copy", &input);
 	}
 	(void)end_copy(s, node);
-	if (field_get_bool(state, "done"))
+	if (state.done)
 		show_progress(s, what, 100, &shown);
-	return field_get_bool(state, "done");
+	return state.done;
 }
 
 static bool copy_directories(struct service *s, enum job pass)
@@ -227,8 +241,8 @@ static bool end_earlier_copies(struct service *s)
 		if (m->kind != STORAGE_NEW_DISK)
 			continue;
 		disk = service_run_step(s, m->nodes[i], s->unit, "inspect-storage",
-					json_pack("{s:s}", "device", m->device));
-		if (!field_get_bool(disk, "usable"))
+					message_json(storage_request, .device = m->device));
+		if (!message_decode(storage_state, disk).usable)
 			return fail(s, "%s may be in use on %s", m->device, m->nodes[i]);
 	}
 	return true;
@@ -238,27 +252,28 @@ static bool add_guard(struct service *s, const char *node, const char *unit,
 		      const struct data_directory *d)
 {
 	const struct migration *m = s->migration;
+	const struct guard guard = {.directory = d->path,
+				    .device = m->device,
+				    .mount_point = m->mount_point,
+				    .source = m->nodes[m->source],
+				    .complete = d->complete};
 
-	return service_run_step(s, node, unit, "add-guard",
-				json_pack("{s:s, s:s, s:s*, s:s, s:b}", "directory", d->path,
-					  "device", m->device, "mount_point", m->mount_point,
-					  "source", m->nodes[m->source], "complete",
-					  d->complete)) ||
-	       fail(s, "cannot keep the service from starting without its storage");
+	if (!service_run_step(s, node, unit, "add-guard", message_encode(guard, &guard)))
+		return fail(s, "cannot keep the service from starting without its storage");
+	return true;
 }
 
 static bool add_guards(struct service *s)
 {
 	struct migration *m = s->migration;
-	const json_t *node, *entry;
+	const char *node;
 
 	for (struct data_directory *d = m->directories; d < m->directories + m->n_directories;
 	     d++) {
 		d->guarded = true;
-		field_each (node, s->plan, "nodes")
-			field_each (entry, s->resolved, "units")
-				if (!add_guard(s, json_string_value(node),
-					       field_get_string(entry, "unit"), d))
+		each_string (node, s->plan.nodes)
+			each_item (entry, s->resolved.units)
+				if (!add_guard(s, node, entry->unit, d))
 					return false;
 	}
 	return true;
@@ -268,10 +283,9 @@ static bool add_guards(struct service *s)
 static bool plan_with_storage(struct service *s)
 {
 	s->old_text = config_fetch_text(s->cli);
-	(void)json_object_set_new(s->options, "volumes_exist", json_true());
+	s->request.volumes_exist = true;
 	service_make_plan(s, "add-service");
-	return service_apply_text(s->cli, field_get_string(s->plan, "text"), "--dry-run",
-				  PRINT_ON_FAILURE) ||
+	return service_apply_text(s->cli, s->plan.text, "--dry-run", PRINT_ON_FAILURE) ||
 	       fail(s, "the nodes did not accept the new configuration");
 }
 
@@ -284,14 +298,10 @@ bool service_copy_while_running(struct service *s)
 
 bool service_stop_units(struct service *s)
 {
-	const char *unit;
-	json_t *resource;
-
-	json_object_foreach (json_object_get(s->plan, "resources"), unit, resource) {
-		if (!run_command(s, (const char *[]){"resource", "stop",
-						     json_string_value(resource), "--wait", NULL}))
-			return fail(s, "cannot stop %s", unit);
-	}
+	each_item (entry, s->plan.resources)
+		if (!run_command(s, (const char *[]){"resource", "stop", entry->resource, "--wait",
+						     NULL}))
+			return fail(s, "cannot stop %s", entry->unit);
 	return true;
 }
 
@@ -299,15 +309,13 @@ bool service_stop_units(struct service *s)
 static bool is_stopped_everywhere(struct service *s)
 {
 	const struct migration *m = s->migration;
-	const json_t *entry;
 
 	for (size_t i = 0; i < m->n_nodes; i++)
-		field_each (entry, s->resolved, "units") {
-			const char *unit = field_get_string(entry, "unit");
-			const json_t *state =
-				service_run_step(s, m->nodes[i], unit, "inspect", NULL);
+		each_item (entry, s->resolved.units) {
+			const char *unit = entry->unit;
+			const struct unit_state state = service_inspect_unit(s, m->nodes[i], unit);
 
-			if (!state || field_get_bool(state, "running"))
+			if (!state.present || state.running)
 				return fail(s, "%s has not stopped on %s", unit, m->nodes[i]);
 		}
 	return true;
@@ -319,7 +327,7 @@ static bool set_original_aside(struct service *s, const char *directory)
 
 	for (size_t i = 0; i < m->n_nodes; i++)
 		if (!service_run_step(s, m->nodes[i], s->unit, "set-aside",
-				      json_pack("{s:s}", "directory", directory)))
+				      message_json(storage_request, .directory = directory)))
 			return fail(s, "cannot rename %s on %s", directory, m->nodes[i]);
 	return true;
 }
@@ -327,14 +335,11 @@ static bool set_original_aside(struct service *s, const char *directory)
 static bool set_originals_aside(struct service *s)
 {
 	const struct migration *m = s->migration;
-	json_t *notes;
-	size_t i;
 
-	json_array_foreach (m->direct_volumes, i, notes) {
-		if (!set_original_aside(s, field_get_string(notes, "directory")))
+	each_item (volume, m->direct_volumes)
+		if (!set_original_aside(s, volume->notes.directory))
 			return false;
-	}
-	for (i = 0; i < m->n_directories && service_is_volume(m->device); i++)
+	for (size_t i = 0; i < m->n_directories && service_is_volume(m->device); i++)
 		if (!set_original_aside(s, m->directories[i].path))
 			return false;
 	return true;
@@ -365,30 +370,31 @@ bool service_has_moved_data(const struct service *s)
 {
 	const struct migration *m = s->migration;
 
-	return m && (has_complete_directory(m) || json_array_size(m->direct_volumes));
+	return m && (has_complete_directory(m) || m->direct_volumes.n);
 }
 
 static bool undo_copy(const struct service *s, const char *node)
 {
 	const struct migration *m = s->migration;
-	json_t *directories = json_array();
+	json_auto_t *directories = json_array();
+	const struct storage_request request = {.volume = m->volume, .directories = directories};
 
 	for (size_t i = 0; i < m->n_directories; i++)
-		(void)json_array_append_new(directories, json_string(m->directories[i].path));
-	return service_run_step(
-		       s, node, s->unit, "undo-copy",
-		       json_pack("{s:s, s:o}", "volume", m->volume, "directories", directories)) &&
-	       end_copy(s, node);
+		strings_append(directories, m->directories[i].path);
+	if (!service_run_step(s, node, s->unit, "undo-copy",
+			      message_encode(storage_request, &request)))
+		return false;
+	return end_copy(s, node);
 }
 
 void service_abandon_copies(struct service *s)
 {
-	const json_t *node;
+	const char *node;
 
 	s->migration->abandoned = true;
 	/* A node that answers gets its service back, whatever the others do. */
-	field_each (node, s->plan, "nodes")
-		s->migration->abandoned &= undo_copy(s, json_string_value(node));
+	each_string (node, s->plan.nodes)
+		s->migration->abandoned &= undo_copy(s, node);
 }
 
 static bool volume_may_exist(const struct service *s)
@@ -396,11 +402,11 @@ static bool volume_may_exist(const struct service *s)
 	struct cli quiet = cli_copy_quiet(s->cli);
 	const json_t *list = call_agent(&quiet, "VolumeList", json_object(), CALL_TIMEOUT_US);
 	const json_t *volume = field_find_by_name(list, "volumes", s->migration->volume);
-	json_auto_t *notes = json_loads(field_get_string(volume, "notes"), 0, NULL);
+	const struct volume_notes notes = service_parse_notes(field_get_string(volume, "notes"));
 
 	s->migration->abandoned &= list != NULL;
 	return !list ||
-	       (field_equals(notes, "unit", s->unit) && !field_get_int(volume, "deleted_wall_us"));
+	       (strcmp(notes.unit, s->unit) == 0 && !field_get_int(volume, "deleted_wall_us"));
 }
 
 /* The volume goes last, because its notes are how a later command finds the rest. */

@@ -9,6 +9,7 @@
 
 #include "cli/cli.h"
 #include "cli/service/layout.h"
+#include "cli/service/messages/message.h"
 #include "include/cluster.h"
 #include "include/ipc/volume.h"
 
@@ -20,19 +21,24 @@ struct service;
 
 #define service_refuse(s, ...) cli_fail_exit((s)->cli, CLI_FAILED, "CheckFailed", __VA_ARGS__)
 
-/* What one node has in a directory. */
-struct contents {
-	json_int_t bytes;      /* that a new volume needs, with its inodes; 0: no such directory */
-	json_int_t used_bytes; /* now */
-	json_int_t files, changed_wall_us;
-	bool was_moved;		 /* An original was set aside earlier. */
-	bool has_private_parent; /* A directory above keeps other accounts out. */
+/* A volume that `service add` has created. */
+struct service_volume {
+	const char *name;
+	struct volume_notes notes;
+	bool in_use; /* by another group than its own */
+	json_int_t bytes;
+	const char *nodes[2]; /* that have a replica */
+};
+
+struct service_volume_list {
+	struct service_volume *items;
+	size_t n;
 };
 
 struct data_directory {
 	const char *path;
-	struct contents contents[NODES_MAX]; /* by the index in migration.nodes */
-	bool attempted;			     /* The storage may have a part of it. */
+	struct directory_contents contents[NODES_MAX]; /* by the index in migration.nodes */
+	bool attempted;				       /* The storage may have a part of it. */
 	bool guarded;	  /* A guard exists, so a finished copy on the storage is from this move. */
 	bool complete;	  /* Only the copy counts. */
 	json_int_t since; /* when the first pass began, in seconds by the clock of the source */
@@ -65,8 +71,8 @@ struct migration {
 	bool volume_exists, volume_complete;
 	const char *volume_group, *empty_disk;
 	bool lacks_group[2]; /* The volume group must be created on `empty_disk`. */
-	/* The unused, complete volumes of one directory each, from service_list_volumes(). */
-	json_t *direct_volumes;
+			     /* The unused, complete volumes of one directory each. */
+	struct service_volume_list direct_volumes;
 };
 
 static inline bool service_is_volume(const char *device)
@@ -76,7 +82,7 @@ static inline bool service_is_volume(const char *device)
 
 /* ---- directories.c: these exit if they refuse ---- */
 
-/* Sets s->migration if the options ask for a move. Needs s->options. */
+/* Sets s->migration if the options ask for a move. Needs s->request. */
 void service_read_storage_options(struct service *s, const struct cli_args *args);
 /* Fills in s->migration and the input of the plan, or clears it if there is nothing to move. */
 void service_plan_migration(struct service *s, const struct cli_args *args);
@@ -88,29 +94,25 @@ void service_print_storage_advice(const struct service *s);
 
 /* ---- earlier.c: what earlier commands have left ---- */
 
-/* What the guards of one directory say. */
-struct guard {
-	const char *directory, *device, *source;
-	const char *mount_point; /* of the device, or "" if the cluster did not manage it yet */
-	const char *path;	 /* of one of the files */
-	bool complete;		 /* on any node */
-};
-
+/* One entry stands for all guards of a directory. It is complete if any of them is. */
 struct guards {
-	struct guard entries[4 * DIRECTORIES_MAX];
-	size_t n;
-	const char *silent_node; /* one that has not answered, or NULL */
+	struct guard_list own;	   /* of the units of the service */
+	struct guard_list foreign; /* of other units, such as the service under an earlier name */
+	const char *silent_node;   /* one that has not answered, or NULL */
 };
 
-/* Adds the guards of a unit on the `nodes`, which is an array of names. */
-void service_read_guards(const struct service *s, const char *unit, const json_t *nodes,
-			 struct guards *guards);
+/* Reads the guards on all nodes of the plan, except those of directories that the plan mounts. */
+struct guards service_read_pending_guards(const struct service *s);
+/* Returns whether one of the two directories contains the other. */
+bool service_paths_overlap(const char *a, const char *b);
 /* Exits with the options that continue the move of this directory. */
 _Noreturn void service_refuse_guard(const struct service *s, const struct guard *guard);
 /* For a command without --replicate: exits if the unit's data were copied to a volume. */
 void service_refuse_unused_volumes(const struct service *s);
 /* For a command that moves nothing: likewise for any storage. */
 void service_refuse_unused_copies(const struct service *s);
+/* Exits if a directory in s->data, or one that is accepted as local, has a newer copy. */
+void service_refuse_outdated_originals(const struct service *s);
 /* For `service remove`: returns whether there is a move to undo, and then sets s->migration. */
 bool service_find_unfinished_copy(struct service *s);
 /* For `service remove`: says where the data of the removed service are. */
@@ -118,18 +120,19 @@ void service_print_kept_data(const struct service *s, const char *unit);
 
 /* ---- replicas.c: these exit if they refuse ---- */
 
-/*
- * Returns the volumes that were created for s->unit, as {"volume", "complete", "in_use", "bytes",
- * "replicas"}. One that is mounted directly on a directory also has that "directory".
- */
-json_t *service_list_volumes(const struct service *s);
+/* The fields are empty if the notes of a volume are not ours. */
+struct volume_notes service_parse_notes(const char *text);
+/* Returns the volumes whose notes name the unit. */
+struct service_volume_list service_list_volumes(const struct service *s, const char *unit);
 void service_use_volume(struct migration *m, const char *name);
 /* Takes over the volumes that an earlier run has left. */
 void service_adopt_volumes(struct service *s);
+/* Takes over the volume of another unit's guard, if that volume exists and is unused. */
+void service_adopt_volume_of_guard(struct service *s, const struct guard *guard);
 void service_name_volume(struct service *s);
 void service_size_volume(struct service *s);
 /* Adds up the directories that still need a copy. */
-struct contents service_sum_contents(const struct migration *m, size_t node);
+struct directory_contents service_sum_contents(const struct migration *m, size_t node);
 
 /* ---- migrate.c: a bool result is false with s->failure ---- */
 

@@ -6,6 +6,7 @@
 #include "include/status.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #define add_problem(s, node, format, ...) \
 	((s)->problems++, text_printf((s)->cli->err, "%s: " format "\n", node, __VA_ARGS__))
@@ -26,74 +27,77 @@ static void report_silent_node(struct service *s, const char *node, const char *
 }
 
 /* Only a node on which the service runs can tell which of the units listens. */
-static bool knows_more(const struct service *s, const json_t *resolved)
+static bool knows_more(const struct service *s, const struct resolution *found)
 {
-	size_t known = json_array_size(field_get_array(s->resolved, "units"));
-	size_t found = json_array_size(field_get_array(resolved, "units"));
-	bool saw_listener = field_get_bool(resolved, "saw_listener");
+	const struct resolution *known = &s->resolved;
 
-	if (found > known)
+	if (!known->present || found->units.n > known->units.n)
 		return true;
-	if (found == known && saw_listener != field_get_bool(s->resolved, "saw_listener"))
-		return saw_listener;
-	return field_equals(s->resolved, "main", s->name);
+	if (found->units.n == known->units.n && found->saw_listener != known->saw_listener)
+		return found->saw_listener;
+	return strcmp(known->main, s->name) == 0;
 }
 
 /* Each node is asked, because an alias or a part can differ between them. */
 void service_resolve_units(struct service *s, json_t *names)
 {
 	const json_t *status = call_get_status(s->cli), *node;
-	const char *address = field_get_string(s->options, "address");
+	const struct resolve_request request = {.units = names,
+						.address = service_get_floating_ip(s)};
 
 	field_each (node, status, "nodes") {
 		const char *name = field_get_string(node, "name");
-		const json_t *resolved;
+		struct resolution resolved;
 
 		if (!field_get_bool(node, "can_host"))
 			continue;
-		resolved = service_run_step(s, name, s->name, "resolve",
-					    json_pack("{s:O, s:s#}", "units", names, "address",
-						      address, (int)strcspn(address, "/")));
-		if (!resolved)
+		resolved = message_decode(
+			resolution, service_run_step(s, name, s->name, "resolve",
+						     message_encode(resolve_request, &request)));
+		if (!resolved.present)
 			report_silent_node(s, name, s->name);
-		else if (!s->resolved || knows_more(s, resolved))
+		else if (knows_more(s, &resolved))
 			s->resolved = resolved;
 	}
-	if (s->problems || !s->resolved)
+	if (s->problems || !s->resolved.present)
 		fail_checks(s);
-	s->unit = field_get_string(s->resolved, "main");
+	s->unit = s->resolved.main;
 }
 
 static bool is_listed(const struct service *s, const char *node)
 {
-	return string_array_contains(field_get_array(s->plan, "nodes"), node);
+	return string_array_contains(s->plan.nodes, node);
 }
 
 static bool belongs_to_service(const struct service *s, const char *unit)
 {
-	return json_object_get(field_get_object(s->plan, "resources"), unit) ||
-	       string_array_contains(field_get_array(s->resolved, "umbrellas"), unit);
+	return service_find_resource(s, unit) || string_array_contains(s->resolved.umbrellas, unit);
 }
 
-static void add_instance(struct service *s, const char *node, const char *unit, const json_t *state,
-			 bool only_launches)
+static void add_instance(struct service *s, const char *node, const char *unit,
+			 const struct unit_state *state, bool only_launches)
 {
-	(void)json_array_append_new(s->instances,
-				    json_pack("{s:s, s:s, s:b, s:b, s:b, s:b, s:b}", "node", node,
-					      "unit", unit, "launcher", only_launches, "running",
-					      field_get_bool(state, "running"), "disable",
-					      field_get_bool(state, "enabled"), "stop",
-					      only_launches && field_get_bool(state, "running"),
-					      "mounted", field_get_bool(state, "mounted")));
+	const struct instance instance = {
+		.node = node,
+		.unit = unit,
+		.launcher = only_launches,
+		.running = state->running,
+		.mounted = state->mounted,
+		.claim = !only_launches && state->can_claim && is_listed(s, node),
+		.disable = state->enabled,
+		.stop = only_launches && state->running,
+	};
+
+	list_append(s->instances, instance);
 }
 
 /* An umbrella or a socket unit would start the service on a standby. */
 static void add_launcher(struct service *s, const char *node, const char *unit)
 {
-	const json_t *state = service_run_step(s, node, unit, "inspect", NULL);
+	const struct unit_state state = service_inspect_unit(s, node, unit);
 
-	if (state)
-		add_instance(s, node, unit, state, true);
+	if (state.present)
+		add_instance(s, node, unit, &state, true);
 	else
 		report_silent_node(s, node, unit);
 }
@@ -110,28 +114,20 @@ static bool is_activator(const char *unit)
 }
 
 static void check_launchers(struct service *s, const char *node, const char *unit,
-			    const json_t *state)
+			    const struct unit_state *state)
 {
-	const json_t *launcher;
+	const char *other;
 
-	field_each (launcher, state, "started_by") {
-		const char *other = json_string_value(launcher);
+	each_string (other, state->started_by) {
 		bool is_target = strcmp(strrchr(other, '.') ?: "", ".target") == 0;
 
 		if (is_activator(other))
 			add_launcher(s, node, other);
-		else if (!belongs_to_service(s, other) &&
-			 !(is_target && field_get_bool(state, "enabled")))
+		else if (!belongs_to_service(s, other) && !(is_target && state->enabled))
 			add_problem(s, node, "%s is started by %s. %s", unit, other,
 				    is_target ? "Remove that dependency"
 					      : "Add that unit too, or remove the dependency");
 	}
-}
-
-static void keep_longest_limit(const struct service *s, const json_t *state, const char *key)
-{
-	if (field_get_int(state, key) > field_get_int(s->options, key))
-		(void)json_object_set(s->options, key, json_object_get(state, key));
 }
 
 static bool has_refused_ebpf(const struct service *s, const char *node)
@@ -142,15 +138,15 @@ static bool has_refused_ebpf(const struct service *s, const char *node)
 	return field_equals(field_get_object(call_get_status(&target), "ebpf"), "state", "refused");
 }
 
-static void check_best_effort_isolation(const struct service *s, const char *node,
-					const json_t *state, const char *leak)
+static void check_best_effort_isolation(struct service *s, const char *node,
+					const struct unit_state *state, const char *leak)
 {
-	const json_t *launcher;
+	const char *launcher;
 
 	if (!*leak)
-		leak = field_get_string(state, "predicted_leak");
-	field_each (launcher, state, "started_by")
-		if (is_socket_unit(json_string_value(launcher)))
+		leak = state->predicted_leak;
+	each_string (launcher, state->started_by)
+		if (is_socket_unit(launcher))
 			leak = "it is socket-activated";
 	if (!*leak && has_refused_ebpf(s, node))
 		leak = "the eBPF programs could not be loaded";
@@ -159,70 +155,59 @@ static void check_best_effort_isolation(const struct service *s, const char *nod
 }
 
 /* Checks that the unit can start on the node, and that only Holdfast will start it. */
-static void check_unit(struct service *s, const char *node, const char *unit, const json_t *state)
+static void check_unit(struct service *s, const char *node, const char *unit,
+		       const struct unit_state *state)
 {
-	const char *leak = *field_get_string(state, "no_isolation")
-				   ? field_get_string(state, "no_isolation")
-				   : field_get_string(state, "leak");
+	const char *leak = *state->no_isolation ? state->no_isolation : state->leak;
 
-	keep_longest_limit(s, state, "start_limit_us");
-	keep_longest_limit(s, state, "stop_limit_us");
-	s->needs_host_mounts |= !field_get_bool(state, "allows_private_mounts");
-	if (*field_get_string(state, "advice"))
-		s->advice = field_get_string(state, "advice");
-	if (field_equals(state, "load_state", "not-found"))
+	s->request.start_limit_us = MAX(s->request.start_limit_us, state->start_limit_us);
+	s->request.stop_limit_us = MAX(s->request.stop_limit_us, state->stop_limit_us);
+	s->needs_host_mounts |= !state->allows_private_mounts;
+	if (*state->advice)
+		s->advice = state->advice;
+	if (strcmp(state->load_state, "not-found") == 0)
 		add_problem(s, node, "%s is not installed", unit);
-	else if (!field_equals(state, "load_state", "loaded"))
-		add_problem(s, node, "%s cannot be loaded (%s)", unit,
-			    field_get_string(state, "load_state"));
+	else if (strcmp(state->load_state, "loaded") != 0)
+		add_problem(s, node, "%s cannot be loaded (%s)", unit, state->load_state);
 	check_launchers(s, node, unit, state);
-	if (field_get_bool(s->plan, "best_effort"))
+	if (s->plan.best_effort)
 		check_best_effort_isolation(s, node, state, leak);
-	else if (field_get_bool(s->plan, "isolated") && *leak)
+	else if (s->plan.isolated && *leak)
 		add_problem(s, node, "%s cannot be isolated: %s. " SERVICE_OTHER_PROTECTION, unit,
 			    leak);
 }
 
 static void inspect_node(struct service *s, const char *node)
 {
-	const json_t *entry;
+	const char *umbrella;
 
-	field_each (entry, s->resolved, "umbrellas")
-		add_launcher(s, node, json_string_value(entry));
-	field_each (entry, s->resolved, "units") {
-		const char *unit = field_get_string(entry, "unit");
-		const json_t *state = service_run_step(s, node, unit, "inspect", NULL);
+	each_string (umbrella, s->resolved.umbrellas)
+		add_launcher(s, node, umbrella);
+	each_item (entry, s->resolved.units) {
+		const struct unit_state state = service_inspect_unit(s, node, entry->unit);
 
-		if (!state) {
-			report_silent_node(s, node, unit);
+		if (!state.present) {
+			report_silent_node(s, node, entry->unit);
 			return;
 		}
-		if (is_listed(s, node) && !field_get_bool(s->plan, "protected"))
-			check_unit(s, node, unit, state);
-		add_instance(s, node, unit, state, false);
-		/* Version 0.10.0 lacks the step. */
-		if (is_listed(s, node) && field_get_bool(state, "can_claim"))
-			(void)json_object_set_new(
-				json_array_get(s->instances, json_array_size(s->instances) - 1),
-				"claim", json_true());
+		if (is_listed(s, node) && !s->plan.is_protected)
+			check_unit(s, node, entry->unit, &state);
+		add_instance(s, node, entry->unit, &state, false);
 	}
 	if (is_listed(s, node) && !service_find_data(s, node))
 		report_silent_node(s, node, s->unit);
 }
 
-static bool is_running_server(const json_t *instance)
+static bool is_running_server(const struct instance *instance)
 {
-	return field_get_bool(instance, "running") && !field_get_bool(instance, "launcher");
+	return instance->running && !instance->launcher;
 }
 
 static bool runs_on(const struct service *s, const char *unit, const char *node)
 {
-	json_t *instance;
-	size_t i;
-
-	json_array_foreach (s->instances, i, instance) {
-		if (is_running_server(instance) && field_equals(instance, "unit", unit) &&
-		    field_equals(instance, "node", node))
+	each_item (instance, s->instances) {
+		if (is_running_server(instance) && strcmp(instance->unit, unit) == 0 &&
+		    strcmp(instance->node, node) == 0)
 			return true;
 	}
 	return false;
@@ -232,13 +217,10 @@ static bool runs_on(const struct service *s, const char *unit, const char *node)
 static void choose_instance(struct service *s, const char *owner, const char *local)
 {
 	int best = 0;
-	json_t *instance;
-	size_t i;
 
-	json_array_foreach (s->instances, i, instance) {
-		const char *node = field_get_string(instance, "node");
-		int score =
-			1 + 2 * field_get_bool(instance, "mounted") + (strcmp(node, local) == 0);
+	each_item (instance, s->instances) {
+		const char *node = instance->node;
+		int score = 1 + 2 * instance->mounted + (strcmp(node, local) == 0);
 
 		if (is_running_server(instance) && is_listed(s, node) && score > best &&
 		    (!*owner || strcmp(owner, node) == 0)) {
@@ -248,24 +230,24 @@ static void choose_instance(struct service *s, const char *owner, const char *lo
 	}
 }
 
-static void check_runs_on_disk(struct service *s, const json_t *instance)
+static void check_runs_on_disk(struct service *s, const struct instance *instance)
 {
-	if (s->mount_point && !field_get_bool(instance, "mounted"))
+	if (s->mount_point && !instance->mounted)
 		add_problem(
-			s, field_get_string(instance, "node"),
+			s, instance->node,
 			"%s runs here without the disk, which would hide its files in %s. Stop the "
 			"unit on all nodes, and move the files to the disk",
-			field_get_string(instance, "unit"), s->mount_point);
+			instance->unit, s->mount_point);
 }
 
 /* Only a second copy is surplus. The only instance of a unit may have the data that count. */
-static void check_instance(struct service *s, json_t *instance, const char *owner)
+static void check_instance(struct service *s, struct instance *instance, const char *owner)
 {
-	const char *node = field_get_string(instance, "node");
-	const char *unit = field_get_string(instance, "unit");
+	const char *node = instance->node;
+	const char *unit = instance->unit;
 
 	if (s->running_on && strcmp(node, s->running_on) != 0 && runs_on(s, unit, s->running_on))
-		(void)json_object_set_new(instance, "stop", json_true());
+		instance->stop = true;
 	else if (!is_listed(s, node))
 		add_problem(s, node,
 			    "%s runs here, but its group cannot. Run there: systemctl stop %s",
@@ -274,7 +256,7 @@ static void check_instance(struct service *s, json_t *instance, const char *owne
 		add_problem(s, node,
 			    "%s runs here, but its floating IP is on %s. Stop the unit here, or "
 			    "run: holdfast group move %s %s",
-			    unit, owner, field_get_string(s->plan, "group"), node);
+			    unit, owner, s->plan.group, node);
 	else if (s->running_on && strcmp(node, s->running_on) != 0)
 		add_problem(s, node,
 			    "%s runs here, but the rest of the service on %s. Stop one part", unit,
@@ -289,7 +271,7 @@ bool service_group_has_leak(const struct service *s, const json_t *status)
 
 	field_each (problem, field_get_object(status, "verdict"), "problems")
 		if (field_equals(problem, "code", "isolation-leak") &&
-		    field_equals(problem, "object", field_get_string(s->plan, "group")))
+		    field_equals(problem, "object", s->plan.group))
 			return true;
 	return false;
 }
@@ -297,18 +279,14 @@ bool service_group_has_leak(const struct service *s, const json_t *status)
 void service_check_nodes(struct service *s)
 {
 	const json_t *status = call_get_status(s->cli), *node;
-	const json_t *group =
-		field_find_by_name(status, "groups", field_get_string(s->plan, "group"));
+	const json_t *group = field_find_by_name(status, "groups", s->plan.group);
 	const char *owner = field_get_string(group, "current");
-	json_t *instance;
-	size_t i;
 
 	if (field_equals(status, "mode", "maintenance") || field_get_bool(group, "maintenance"))
 		cli_fail_exit(s->cli, CLI_FAILED, "InMaintenance",
 			      "no service starts in maintenance mode. End it first");
 	/* A move of data that was killed may have left a protected service stopped or failed. */
-	if (group && !field_equals(group, "status", "Online") &&
-	    !field_get_bool(s->plan, "protected"))
+	if (group && !field_equals(group, "status", "Online") && !s->plan.is_protected)
 		cli_fail_exit(s->cli, CLI_FAILED, "NotOnline",
 			      "the address belongs to group %s, which is not online",
 			      field_get_string(group, "name"));
@@ -318,16 +296,16 @@ void service_check_nodes(struct service *s)
 		if (field_get_bool(node, "can_host"))
 			inspect_node(s, field_get_string(node, "name"));
 	if (s->migration) {
-		json_array_foreach (s->instances, i, instance) {
-			if (!is_running_server(instance) || field_get_bool(s->plan, "protected"))
+		each_item (instance, s->instances) {
+			if (!is_running_server(instance) || s->plan.is_protected)
 				continue;
-			(void)json_object_set_new(instance, "stop", json_true());
+			instance->stop = true;
 			check_runs_on_disk(s, instance);
 		}
 		s->local_data |= s->migration->only_named && json_array_size(s->data);
-	} else if (!field_equals(s->plan, "protection", "clone")) {
+	} else if (!service_is_clone(s)) {
 		choose_instance(s, owner, field_get_string(status, "self"));
-		json_array_foreach (s->instances, i, instance) {
+		each_item (instance, s->instances) {
 			if (is_running_server(instance))
 				check_instance(s, instance, owner);
 		}
@@ -346,40 +324,29 @@ void service_check_nodes(struct service *s)
 
 /* ---- data ---- */
 
-static void add_paths(json_t *paths, const json_t *found, const char *key)
-{
-	const json_t *path;
-
-	field_each (path, found, key)
-		if (!string_array_contains(paths, json_string_value(path)))
-			(void)json_array_append_new(paths, json_deep_copy(path));
-}
-
 bool service_find_data(struct service *s, const char *node)
 {
-	const json_t *entry;
+	const struct data_request request = {.mount_points = s->plan.mount_points,
+					     .local_directories = s->request.local_directories,
+					     .keep_links = s->chooses_directories};
 
-	field_each (entry, s->resolved, "units") {
-		const json_t *found = service_run_step(
-			s, node, field_get_string(entry, "unit"), "find-data",
-			json_pack("{s:O, s:O*, s:b}", "mount_points",
-				  json_object_get(s->plan, "mount_points"), "local_directories",
-				  json_object_get(s->options, "local_directories"), "keep_links",
-				  s->chooses_directories));
+	each_item (entry, s->resolved.units) {
+		json_t *input = message_encode(data_request, &request);
+		const struct data_report found = message_decode(
+			data_report, service_run_step(s, node, entry->unit, "find-data", input));
 
-		if (!found)
+		if (!found.present)
 			return false;
-		if (json_object_get(found, "restart_policy"))
+		if (*found.restart_policy)
 			add_problem(s, node,
 				    "%s cannot be managed, because %s. The engine would start "
 				    "a second copy on a standby. Remove the policy, and the "
 				    "containers that have it",
-				    field_get_string(entry, "unit"),
-				    field_get_string(found, "restart_policy"));
-		add_paths(s->data, found, "data");
-		add_paths(s->used, found, "used");
-		add_paths(s->writable, found, "writable");
-		s->runs_as_root |= field_get_bool(found, "runs_as_root");
+				    entry->unit, found.restart_policy);
+		strings_add_all(s->data, found.data);
+		strings_add_all(s->used, found.used);
+		strings_add_all(s->writable, found.writable);
+		s->runs_as_root |= found.runs_as_root;
 	}
 	return true;
 }
@@ -387,13 +354,11 @@ bool service_find_data(struct service *s, const char *node)
 void service_print_data_advice(const struct service *s)
 {
 	FILE *err = s->cli->err;
-	json_t *path;
-	size_t i;
+	const char *path;
 
 	text_printf(err, "%s keeps data that would stay behind when it moves:\n", s->unit);
-	json_array_foreach (s->data, i, path) {
-		text_printf(err, "  %s\n", json_string_value(path));
-	}
+	each_string (path, s->data)
+		text_printf(err, "  %s\n", path);
 	fputs("Choose one of these:\n", err);
 	service_print_storage_advice(s);
 	fputs("- Add --local-data if each node may keep different data.\n", err);
@@ -404,76 +369,67 @@ void service_print_data_advice(const struct service *s)
 
 /* ---- changes ---- */
 
+static const char *describe_preparation(const struct instance *instance)
+{
+	if (instance->disable && instance->stop)
+		return "disabled and stopped";
+	return instance->disable ? "disabled" : "stopped";
+}
+
 size_t service_print_preparations(const struct service *s, FILE *out)
 {
-	json_t *instance;
-	size_t i, n = 0;
+	size_t n = 0;
 
-	json_array_foreach (s->instances, i, instance) {
-		bool disable = field_get_bool(instance, "disable");
-		bool stop = field_get_bool(instance, "stop");
-
-		if (disable || stop)
-			text_printf(out, "On %s, %s will be %s.\n",
-				    field_get_string(instance, "node"),
-				    field_get_string(instance, "unit"),
-				    !stop     ? "disabled"
-				    : disable ? "disabled and stopped"
-					      : "stopped");
-		n += disable || stop;
+	each_item (instance, s->instances) {
+		if (!instance->disable && !instance->stop)
+			continue;
+		text_printf(out, "On %s, %s will be %s.\n", instance->node, instance->unit,
+			    describe_preparation(instance));
+		n++;
 	}
 	return n;
 }
 
 /* The stop of an umbrella must not reach the workers that are kept. Returns the error, or NULL. */
-static const char *change_instance(const struct service *s, const json_t *instance,
+static const char *change_instance(const struct service *s, const struct instance *instance,
 				   const char *verb)
 {
-	const json_t *result = service_run_step(
-		s, field_get_string(instance, "node"), field_get_string(instance, "unit"), verb,
-		json_pack("{s:b}", "alone", field_get_bool(instance, "launcher")));
+	json_t *input = message_json(unit_change, .alone = instance->launcher);
+	const struct change_result result = message_decode(
+		change_result, service_run_step(s, instance->node, instance->unit, verb, input));
 
-	return field_get_bool(result, "done") ? NULL
-	       : result			      ? field_get_string(result, "error")
-					      : "the node has not answered";
+	if (!result.present)
+		return "the node has not answered";
+	return result.done ? NULL : result.error;
 }
 
-static bool change_all_instances(struct service *s, const char *verb)
+/* Returns false with s->failure. */
+static bool prepare_instance(struct service *s, const struct instance *instance, const char *verb)
 {
-	json_t *instance;
-	size_t i;
+	const char *error;
 
-	json_array_foreach (s->instances, i, instance) {
-		const char *error;
-
-		if (!field_get_bool(instance, verb))
-			continue;
-		if (service_is_interrupted(s))
-			return false;
-		error = change_instance(s, instance, verb);
-		if (error) {
-			(void)snprintf(s->failure, sizeof s->failure, "cannot %s %s on %s: %s",
-				       verb, field_get_string(instance, "unit"),
-				       field_get_string(instance, "node"), error);
-			return false;
-		}
-	}
-	return true;
+	if (service_is_interrupted(s))
+		return false;
+	error = change_instance(s, instance, verb);
+	if (error)
+		(void)snprintf(s->failure, sizeof s->failure, "cannot %s %s on %s: %s", verb,
+			       instance->unit, instance->node, error);
+	return !error;
 }
 
 /* `systemctl disable` leaves the links that a generator or a package has installed. */
-static bool is_still_started(struct service *s, const json_t *instance)
+static bool is_still_started(struct service *s, const struct instance *instance)
 {
-	const char *node = field_get_string(instance, "node");
-	const char *unit = field_get_string(instance, "unit");
-	const json_t *state = service_run_step(s, node, unit, "inspect", NULL), *launcher;
+	const char *node = instance->node;
+	const char *unit = instance->unit;
+	const struct unit_state state = service_inspect_unit(s, node, unit);
+	const char *launcher;
 
-	field_each (launcher, state, "started_by")
-		if (!belongs_to_service(s, json_string_value(launcher)) &&
-		    !is_activator(json_string_value(launcher))) {
+	each_string (launcher, state.started_by)
+		if (!belongs_to_service(s, launcher) && !is_activator(launcher)) {
 			(void)snprintf(s->failure, sizeof s->failure,
 				       "%s is still started by %s on %s. Remove that dependency",
-				       unit, json_string_value(launcher), node);
+				       unit, launcher, node);
 			return true;
 		}
 	return false;
@@ -481,48 +437,48 @@ static bool is_still_started(struct service *s, const json_t *instance)
 
 bool service_prepare_nodes(struct service *s)
 {
-	json_t *instance;
-	size_t i;
-
-	if (!change_all_instances(s, "claim") || !change_all_instances(s, "disable"))
-		return false;
-	json_array_foreach (s->instances, i, instance) {
-		if (field_get_bool(instance, "disable") && is_still_started(s, instance))
+	each_item (instance, s->instances)
+		if (instance->claim && !prepare_instance(s, instance, "claim"))
 			return false;
-	}
-	return change_all_instances(s, "stop");
+	each_item (instance, s->instances)
+		if (instance->disable && !prepare_instance(s, instance, "disable"))
+			return false;
+	each_item (instance, s->instances)
+		if (instance->disable && is_still_started(s, instance))
+			return false;
+	each_item (instance, s->instances)
+		if (instance->stop && !prepare_instance(s, instance, "stop"))
+			return false;
+	return true;
 }
 
-static void restore_instance(const struct service *s, const json_t *instance, const char *verb)
+static void restore_instance(const struct service *s, const struct instance *instance,
+			     const char *verb)
 {
 	const char *error = change_instance(s, instance, verb);
 
 	if (error)
-		text_printf(s->cli->err, "%s: cannot %s %s again: %s\n",
-			    field_get_string(instance, "node"), verb,
-			    field_get_string(instance, "unit"), error);
+		text_printf(s->cli->err, "%s: cannot %s %s again: %s\n", instance->node, verb,
+			    instance->unit, error);
 }
 
 void service_restore_nodes(const struct service *s)
 {
-	bool has_disks = json_array_size(field_get_array(s->plan, "mount_points"));
-	json_t *instance;
-	size_t i;
+	bool has_disks = json_array_size(s->plan.mount_points);
 
-	json_array_foreach (s->instances, i, instance) {
-		if (field_get_bool(instance, "claim"))
+	each_item (instance, s->instances) {
+		if (instance->claim)
 			restore_instance(s, instance, "release");
-		if (field_get_bool(instance, "disable"))
+		if (instance->disable)
 			restore_instance(s, instance, "enable");
-		if (!field_get_bool(instance, "running"))
+		if (!instance->running)
 			continue;
 		/* The removal has unmounted the group's disks, and the service needs them. */
-		if (s->new_text && has_disks && !field_get_bool(instance, "stop"))
+		if (s->new_text && has_disks && !instance->stop)
 			text_printf(
 				s->cli->err,
 				"%s has stopped on %s. Start it again when its disk is mounted.\n",
-				field_get_string(instance, "unit"),
-				field_get_string(instance, "node"));
+				instance->unit, instance->node);
 		else
 			restore_instance(s, instance, "start");
 	}
@@ -532,14 +488,14 @@ void service_restore_nodes(const struct service *s)
 void service_release_units(const struct service *s)
 {
 	struct cli quiet = cli_copy_quiet(s->cli);
-	const struct service asking = {.cli = &quiet};
-	const json_t *status = call_get_status(&quiet), *node, *unit;
+	const json_t *status = call_get_status(&quiet), *node;
+	const char *unit;
 
 	field_each (node, status, "nodes") {
 		if (!field_get_bool(node, "can_host") || field_equals(node, "status", "Offline"))
 			continue;
-		field_each (unit, s->plan, "units")
-			(void)service_run_step(&asking, field_get_string(node, "name"),
-					       json_string_value(unit), "release", NULL);
+		each_string (unit, s->plan.units)
+			(void)service_try_step(s, field_get_string(node, "name"), unit, "release",
+					       NULL);
 	}
 }

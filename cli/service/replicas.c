@@ -15,25 +15,30 @@
 #define DEFAULT_GROUP	 "holdfast"
 #define CHECK_TIMEOUT_US (90 * USEC_PER_SEC)
 
-json_t *service_list_volumes(const struct service *s)
+struct volume_notes service_parse_notes(const char *text)
 {
-	const json_t *list = call_agent(s->cli, "VolumeList", json_object(), CALL_TIMEOUT_US),
-		     *volume;
-	json_t *volumes = json_array();
+	return message_decode(volume_notes, message_keep(json_loads(text, 0, NULL) ?: json_null()));
+}
 
-	field_each (volume, list, "volumes") {
-		json_auto_t *notes = json_loads(field_get_string(volume, "notes"), 0, NULL);
-		const char *name = field_get_string(volume, "name");
+struct service_volume_list service_list_volumes(const struct service *s, const char *unit)
+{
+	const json_t *list = call_agent(s->cli, "VolumeList", json_object(), CALL_TIMEOUT_US);
+	struct service_volume_list volumes = {0};
+	const json_t *entry;
 
-		if (!field_equals(notes, "unit", s->unit) ||
-		    field_get_int(volume, "deleted_wall_us"))
-			continue;
-		(void)json_object_update_new(
-			notes, json_pack("{s:s, s:b, s:I, s:O*}", "volume", name, "in_use",
-					 !field_equals(volume, "group", name), "bytes",
-					 field_get_int(volume, "bytes"), "replicas",
-					 json_object_get(volume, "replicas")));
-		(void)json_array_append(volumes, notes);
+	field_each (entry, list, "volumes") {
+		const json_t *replicas = field_get_array(entry, "replicas");
+		const struct service_volume volume = {
+			.name = field_get_string(entry, "name"),
+			.notes = service_parse_notes(field_get_string(entry, "notes")),
+			.in_use = !field_equals(entry, "group", field_get_string(entry, "name")),
+			.bytes = field_get_int(entry, "bytes"),
+			.nodes = {field_get_string(json_array_get(replicas, 0), "node"),
+				  field_get_string(json_array_get(replicas, 1), "node")}};
+
+		if (strcmp(volume.notes.unit, unit) == 0 &&
+		    !field_get_int(entry, "deleted_wall_us"))
+			list_append(volumes, volume);
 	}
 	return volumes;
 }
@@ -44,59 +49,57 @@ json_t *service_list_volumes(const struct service *s)
  * An earlier version has mounted each volume directly on a directory, which its notes name.
  * Operators can write those, so they count only if a guard on one of the nodes agrees.
  */
-static void confirm_direct_volume(const struct service *s, const json_t *notes)
+static void confirm_direct_volume(const struct service *s, const struct service_volume *found)
 {
 	const struct migration *m = s->migration;
-	const char *volume = field_get_string(notes, "volume");
-	const char *directory = field_get_string(notes, "directory");
-	const json_t *guard = NULL;
-	bool found = false;
+	const char *volume = found->name, *directory = found->notes.directory;
+	struct volume_guard guard = message_empty(volume_guard);
+	bool is_guarded = false;
 
-	if (!field_get_bool(notes, "complete"))
+	if (!found->notes.complete)
 		service_refuse(
 			s, "volume %s has an unfinished copy. Undo it: holdfast service remove %s",
 			volume, s->unit);
 	for (size_t i = 0; i < m->n_nodes; i++) {
-		guard = service_run_step(
-			s, m->nodes[i], s->unit, "find-guard",
-			json_pack("{s:s, s:s}", "volume", volume, "directory", directory));
-		if (!guard)
+		json_t *input =
+			message_json(storage_request, .volume = volume, .directory = directory);
+
+		guard = message_decode(volume_guard, service_run_step(s, m->nodes[i], s->unit,
+								      "find-guard", input));
+		if (!guard.present)
 			service_refuse(
 				s,
 				"cannot verify the notes of volume %s on %s. Both nodes must run "
 				"and have this version of Holdfast",
 				volume, m->nodes[i]);
-		if (json_object_get(guard, "unfinished"))
+		if (*guard.unfinished)
 			service_refuse(
 				s,
 				"the notes of volume %s say that it is complete, but the file %s "
 				"on %s says that it is not. Delete the volume to begin again, or "
 				"that file if you know that the last pass has succeeded",
-				volume, field_get_string(guard, "unfinished"), m->nodes[i]);
-		found |= field_get_bool(guard, "found");
+				volume, guard.unfinished, m->nodes[i]);
+		is_guarded |= guard.found;
 	}
-	if (!found)
+	if (!is_guarded)
 		service_refuse(
 			s,
 			"the notes of volume %s say that it has the data of %.200s, but neither "
 			"node has the file %s for that directory. Restore the file if you have "
 			"removed it. Otherwise clear the notes, or delete the volume",
-			volume, directory, field_get_string(guard, "path"));
+			volume, directory, guard.path);
 }
 
-static void check_replica_nodes(const struct service *s, const json_t *notes)
+static void check_replica_nodes(const struct service *s, const struct service_volume *found)
 {
-	const json_t *replicas = field_get_array(notes, "replicas");
-
 	for (size_t i = 0; i < 2; i++) {
 		const char *node = s->migration->nodes[i];
 
-		if (!field_equals(json_array_get(replicas, 0), "node", node) &&
-		    !field_equals(json_array_get(replicas, 1), "node", node))
+		if (strcmp(found->nodes[0], node) != 0 && strcmp(found->nodes[1], node) != 0)
 			service_refuse(
 				s,
 				"volume %s has no replica on %s. Choose another node with --from",
-				field_get_string(notes, "volume"), node);
+				found->name, node);
 	}
 }
 
@@ -107,37 +110,61 @@ void service_use_volume(struct migration *m, const char *name)
 	m->device = m->volume_device;
 }
 
-void service_adopt_volumes(struct service *s)
+static void adopt_volume(struct service *s, const struct service_volume *volume)
 {
 	struct migration *m = s->migration;
-	json_t *volumes = service_list_volumes(s), *notes;
-	size_t i;
 
-	json_array_foreach (volumes, i, notes) {
-		if (field_get_bool(notes, "in_use"))
+	if (m->volume_exists)
+		service_refuse(s,
+			       "volumes %s and %s both have data of %s. Delete the obsolete "
+			       "volume, or clear its notes",
+			       m->volume, volume->name, s->unit);
+	service_use_volume(m, volume->name);
+	m->volume_exists = true;
+	m->volume_complete = volume->notes.complete;
+	m->volume_bytes = volume->bytes;
+}
+
+void service_adopt_volumes(struct service *s)
+{
+	const struct service_volume_list volumes = service_list_volumes(s, s->unit);
+
+	each_item (volume, volumes) {
+		if (volume->in_use)
 			continue;
-		check_replica_nodes(s, notes);
-		if (json_object_get(notes, "directory")) {
-			confirm_direct_volume(s, notes);
-			(void)json_array_append(m->direct_volumes, notes);
-			continue;
+		check_replica_nodes(s, volume);
+		if (*volume->notes.directory) {
+			confirm_direct_volume(s, volume);
+			list_append(s->migration->direct_volumes, *volume);
+		} else {
+			adopt_volume(s, volume);
 		}
-		if (m->volume_exists)
-			service_refuse(s,
-				       "the notes of volumes %s and %s both name %s. Delete the "
-				       "obsolete volume, or clear its notes",
-				       m->volume, field_get_string(notes, "volume"), s->unit);
-		service_use_volume(m, field_get_string(notes, "volume"));
-		m->volume_exists = true;
-		m->volume_complete = field_get_bool(notes, "complete");
-		m->volume_bytes = field_get_int(notes, "bytes");
+	}
+}
+
+void service_adopt_volume_of_guard(struct service *s, const struct guard *guard)
+{
+	struct migration *m = s->migration;
+	struct service_volume_list volumes;
+
+	if (m->volume_exists || !service_is_volume(guard->device))
+		return;
+	volumes = service_list_volumes(s, guard->unit);
+	each_item (volume, volumes) {
+		if (volume->in_use ||
+		    strcmp(volume->name, guard->device + strlen(VOLUME_DEVICES)) != 0)
+			continue;
+		check_replica_nodes(s, volume);
+		adopt_volume(s, volume);
+		/* The notes must be written again, so that they name this unit. */
+		m->volume_complete = false;
 	}
 }
 
 void service_name_volume(struct service *s)
 {
 	const json_t *list = call_agent(s->cli, "VolumeList", json_object(), CALL_TIMEOUT_US);
-	const char *stem = field_get_string(s->plan, "stem");
+	const char *stem = s->plan.stem;
 	const json_t *taken;
 	char name[NAME_SIZE];
 
@@ -152,37 +179,41 @@ void service_name_volume(struct service *s)
 
 /* ---- space ---- */
 
-static const json_t *ask_storage(const struct service *s, size_t node, const char *group)
+static struct storage_space ask_storage(const struct service *s, size_t node, const char *group)
 {
 	struct cli target = *s->cli;
+	const json_t *reply;
 
 	target.host = s->migration->nodes[node];
-	return json_object_get(
-		call_agent(&target, "StorageCheck",
+	reply = call_agent(&target, "StorageCheck",
 			   json_pack("{s:s, s:i}", "volume_group", group, "bytes", 0),
-			   CHECK_TIMEOUT_US),
-		"output");
+			   CHECK_TIMEOUT_US);
+	return message_decode(storage_space, json_object_get(reply, "output"));
 }
 
-/* Returns the node's "free_bytes" and "sector_bytes", even without a volume group yet. */
-static const json_t *check_storage(struct service *s, size_t node)
+/* Returns the node's space, even without a volume group yet. */
+static struct storage_space check_storage(struct service *s, size_t node)
 {
 	struct migration *m = s->migration;
-	const json_t *found = ask_storage(s, node, m->volume_group);
+	struct storage_space found = ask_storage(s, node, m->volume_group);
 
-	m->lacks_group[node] = m->empty_disk && json_object_get(found, "failure");
+	m->lacks_group[node] = m->empty_disk && *found.failure;
 	if (m->lacks_group[node])
 		found = ask_storage(s, node, "");
-	if (json_object_get(found, "failure"))
-		service_refuse(s, "%s: %s", m->nodes[node], field_get_string(found, "failure"));
-	if (field_get_bool(found, "drbd_9"))
+	if (*found.failure)
+		service_refuse(s, "%s: %s", m->nodes[node], found.failure);
+	if (found.drbd_9)
 		text_printf(s->cli->err,
 			    "%s has DRBD 9, with which Holdfast has never been tested.\n",
 			    m->nodes[node]);
-	if (m->lacks_group[node])
-		found = service_run_step(s, m->nodes[node], s->unit, "inspect-empty-disk",
-					 json_pack("{s:s}", "device", m->empty_disk));
-	if (!found)
+	if (m->lacks_group[node]) {
+		json_t *input = message_json(storage_request, .device = m->empty_disk);
+
+		found = message_decode(
+			storage_space,
+			service_run_step(s, m->nodes[node], s->unit, "inspect-empty-disk", input));
+	}
+	if (!found.present)
 		service_refuse(s, "nothing was changed, because the disk cannot be used");
 	return found;
 }
@@ -191,8 +222,8 @@ static const json_t *check_storage(struct service *s, size_t node)
 static json_int_t check_both_storages(struct service *s)
 {
 	struct migration *m = s->migration;
-	const char *configured = field_get_string(s->plan, "volume_group");
-	const json_t *a, *b;
+	const char *configured = s->plan.volume_group;
+	struct storage_space a, b;
 
 	if (*configured && m->volume_group && strcmp(configured, m->volume_group) != 0)
 		service_refuse(s, "the cluster keeps its volumes in volume group %s", configured);
@@ -202,24 +233,23 @@ static json_int_t check_both_storages(struct service *s)
 			"the cluster has no storage for volumes. Add --volume-group VG for an LVM "
 			"volume group on both nodes, or --empty-disk DEVICE for an empty disk in "
 			"each");
-	m->volume_group = m->volume_group ?: *configured ? configured : DEFAULT_GROUP;
+	if (!m->volume_group)
+		m->volume_group = *configured ? configured : DEFAULT_GROUP;
 	a = check_storage(s, 0);
 	b = check_storage(s, 1);
-	if (m->empty_disk && *field_get_string(a, "uuid") &&
-	    field_equals(b, "uuid", field_get_string(a, "uuid")))
+	if (m->empty_disk && *a.uuid && strcmp(b.uuid, a.uuid) == 0)
 		service_refuse(
 			s,
 			"both nodes see the same volume group %s, but each replica needs its own "
 			"disk",
 			m->volume_group);
-	if (field_get_int(a, "sector_bytes") != field_get_int(b, "sector_bytes"))
+	if (a.sector_bytes != b.sector_bytes)
 		service_refuse(
 			s,
 			"the disks of %s have sectors of %d bytes, and those of %s of %d bytes. "
 			"Use disks with the same logical sector size",
-			m->nodes[0], (int)field_get_int(a, "sector_bytes"), m->nodes[1],
-			(int)field_get_int(b, "sector_bytes"));
-	return MIN(field_get_int(a, "free_bytes"), field_get_int(b, "free_bytes"));
+			m->nodes[0], (int)a.sector_bytes, m->nodes[1], (int)b.sector_bytes);
+	return MIN(a.free_bytes, b.free_bytes);
 }
 
 /* Without --size, a volume gets room to grow, as far as the disks have it. */
@@ -248,12 +278,12 @@ void service_size_volume(struct service *s)
 		m->volume_bytes = MIN(used + MAX(used, 1024 * MIB), available - overhead);
 }
 
-struct contents service_sum_contents(const struct migration *m, size_t node)
+struct directory_contents service_sum_contents(const struct migration *m, size_t node)
 {
-	struct contents sum = {0};
+	struct directory_contents sum = {0};
 
 	for (size_t i = 0; i < m->n_directories; i++) {
-		const struct contents *c = &m->directories[i].contents[node];
+		const struct directory_contents *c = &m->directories[i].contents[node];
 
 		if (m->directories[i].complete)
 			continue;

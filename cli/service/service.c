@@ -60,11 +60,9 @@ static json_t *begin_command(struct service *s, const struct cli_args *args)
 	parse_unit_name(s->cli, args->arg[0], s->name);
 	for (size_t i = 0; i < CLI_ARGS_MAX && args->arg[i]; i++) {
 		parse_unit_name(s->cli, args->arg[i], unit);
-		(void)json_array_append_new(names, json_string(unit));
+		strings_append(names, unit);
 	}
 	s->unit = s->name;
-	if (!s->options)
-		cli_usage_error(s->cli, "the options must be valid UTF-8");
 	call_redirect_to_member(s->cli, s->cli->err);
 	s->old_text = config_fetch_text(s->cli);
 	return names;
@@ -79,8 +77,7 @@ static bool is_rejected_for(const struct service *s, const char *words)
 	quiet.err = cli_capture_open();
 	if (!quiet.err)
 		return false;
-	(void)service_apply_text(&quiet, field_get_string(s->plan, "text"), "--dry-run",
-				 PRINT_ON_FAILURE);
+	(void)service_apply_text(&quiet, s->plan.text, "--dry-run", PRINT_ON_FAILURE);
 	messages = cli_capture_finish(quiet.err);
 	return messages && strstr(messages, words);
 }
@@ -88,15 +85,13 @@ static bool is_rejected_for(const struct service *s, const char *words)
 void service_make_compatible_plan(struct service *s, const char *subcommand)
 {
 	service_make_plan(s, subcommand);
-	if (field_get_bool(s->plan, "best_effort") &&
-	    is_rejected_for(s, "unknown key \"best_effort_isolation\"")) {
+	if (s->plan.best_effort && is_rejected_for(s, "unknown key \"best_effort_isolation\"")) {
 		service_forgo_isolation(s, "a node has an older version of Holdfast");
 		service_make_plan(s, subcommand);
 	}
-	if (field_get_int(s->plan, "failover_delay_us") &&
-	    *field_get_string(s->plan, "restarts_because") &&
+	if (s->plan.failover_delay_us && *s->plan.restarts_because &&
 	    is_rejected_for(s, "failover_delay needs a longer park_timeout")) {
-		(void)json_object_set_new(s->options, "delay_needs_parking", json_true());
+		s->request.delay_needs_parking = true;
 		service_make_plan(s, subcommand);
 	}
 }
@@ -104,8 +99,8 @@ void service_make_compatible_plan(struct service *s, const char *subcommand)
 /* Has every node validate the plan, and refuses a plan that needs a cluster stop. */
 static void validate_plan(struct service *s)
 {
-	const json_t *result = service_apply_text(s->cli, field_get_string(s->plan, "text"),
-						  "--dry-run", PRINT_ON_FAILURE);
+	const json_t *result =
+		service_apply_text(s->cli, s->plan.text, "--dry-run", PRINT_ON_FAILURE);
 	const json_t *reason;
 
 	if (!result)
@@ -120,29 +115,42 @@ static void validate_plan(struct service *s)
 			      "service guide");
 }
 
-/* Prints the plan without the configuration text, which may contain secrets. */
-static enum cli_exit print_json_result(const struct service *s, bool applied, const char *node)
+/* Adds what all results of --json have, and prints the result, of which it takes ownership. */
+static enum cli_exit print_json_result(const struct service *s, json_t *result, bool applied)
 {
-	static const char *const internal[] = {
-		"text",	    "needs",	     "monitor",	    "mount_points", "resources",
-		"stem",	    "volume_group",  "protected",   "best_effort",  "disks",
-		"new_disk", "service_units", "only_accepts"};
-	json_t *result = json_deep_copy(s->plan);
-
-	for (size_t i = 0; i < sizeof internal / sizeof *internal; i++)
-		(void)json_object_del(result, internal[i]);
 	service_describe_migration(s, result);
-	if (s->writable) {
-		(void)json_object_set(result, "used_directories", s->used);
-		(void)json_object_set(result, "writable_directories", s->writable);
-	}
-	(void)json_object_update_new(result,
-				     json_pack("{s:s, s:b, s:s*, s:O*}", "unit", s->unit, "applied",
-					       applied, "node", node, "local_data", s->data));
+	(void)json_object_set_new(result, "unit", json_string(s->unit));
+	(void)json_object_set_new(result, "applied", json_boolean(applied));
 	return cli_print_json(s->cli, result);
 }
 
 /* ---- service add ---- */
+
+/* Leaves out the configuration text, which may contain secrets. `node` may be NULL. */
+static json_t *describe_addition(const struct service *s, const char *node)
+{
+	const struct plan *plan = &s->plan;
+	const char *obstacle = *plan->restarts_because ? plan->restarts_because : NULL;
+
+	/* clang-format off */
+	return json_pack("{s:s, s:s, s:O*, s:s, s:b, s:I, s:b, s:s?, "
+			 "s:I, s:I, s:O, s:O, s:O, s:s*}",
+			 "group", plan->group,
+			 "resource", plan->resource,
+			 "nodes", plan->nodes,
+			 "protection", plan->protection,
+			 "isolated", plan->isolated,
+			 "failover_us", plan->failover_us,
+			 "waits_for_watchdog", plan->waits_for_watchdog,
+			 "restarts_because", obstacle,
+			 "failover_delay_us", plan->failover_delay_us,
+			 "tolerated_pause_us", plan->tolerated_pause_us,
+			 "local_data", s->data,
+			 "used_directories", s->used,
+			 "writable_directories", s->writable,
+			 "node", node);
+	/* clang-format on */
+}
 
 /*
  * Asks for consent if the cluster can protect the service only in a way that was not requested.
@@ -152,7 +160,7 @@ static void offer_protection(const struct service *s, const struct cli_args *arg
 {
 	struct cli *cli = s->cli;
 
-	if (field_equals(s->plan, "needs", "isolate")) {
+	if (s->plan.needs_isolation) {
 		text_printf(cli->err, "The cluster has neither fencing nor watchdogs.\n");
 		if (cli_has_option(args, "no-isolate"))
 			cli_fail_exit(
@@ -161,7 +169,7 @@ static void offer_protection(const struct service *s, const struct cli_args *arg
 				s->unit);
 		fputs(ISOLATION_LIMITS, cli->err);
 		confirm_prompt(cli, "--isolate", "Protect the service by isolation");
-	} else if (field_equals(s->plan, "needs", "clone")) {
+	} else if (s->plan.needs_clone) {
 		fputs(CLONE_OFFER, cli->err);
 		confirm_prompt(cli, "--clone", "Run the service on both nodes");
 	}
@@ -175,68 +183,66 @@ static void print_plan(const struct service *s, FILE *out)
 		{"fencing", "a failed node is fenced before another node starts it"},
 		{"clone", "none is needed; it runs on all nodes, and only the address moves"},
 		{"none", "none; nothing prevents a second instance"}};
-	bool clone = field_equals(s->plan, "protection", "clone");
-	const json_t *entry;
+	bool clone = service_is_clone(s);
+	const char *shared;
 
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
-		if (field_equals(s->plan, "protection", texts[i][0]))
+		if (strcmp(s->plan.protection, texts[i][0]) == 0)
 			text_printf(out, "Protection of %s: %s.\n", s->unit, texts[i][1]);
-	if (field_get_bool(s->plan, "best_effort") && !field_get_bool(s->plan, "protected"))
+	if (s->plan.best_effort && !s->plan.is_protected)
 		fputs(BEST_EFFORT_NOTE, out);
-	if (field_get_bool(s->options, "read_only_shares"))
+	if (s->request.read_only_shares)
 		text_printf(out, "Network file systems will be read-only for it.\n");
-	else if (field_equals(s->plan, "protection", "isolation") &&
-		 !field_get_bool(s->plan, "protected"))
+	else if (strcmp(s->plan.protection, "isolation") == 0 && !s->plan.is_protected)
 		text_printf(
 			out,
 			"While it can write to a network file system, a takeover needs fencing.\n");
-	if (json_array_size(field_get_array(s->plan, "nodes")) < 2)
+	if (json_array_size(s->plan.nodes) < 2)
 		text_printf(out, "No other node can take it over.\n");
 	else
 		text_printf(out, "A failover takes about %s%s%s.\n",
-			    text_duration(field_get_int(s->plan, "failover_us")),
-			    field_get_bool(s->plan, "waits_for_watchdog")
-				    ? " (the cluster waits for watchdogs)"
-				    : "",
+			    text_duration(s->plan.failover_us),
+			    s->plan.waits_for_watchdog ? " (the cluster waits for watchdogs)" : "",
 			    clone ? "" : ", plus the time that the service needs to start");
 	service_print_start(s, out);
-	field_each (entry, s->resolved, "units")
-		if (!field_equals(entry, "unit", s->unit))
-			text_printf(out, "%s will move with it.\n",
-				    field_get_string(entry, "unit"));
-	field_each (entry, s->resolved, "shared")
-		text_printf(out, "It requires %s, which will not move with it.\n",
-			    json_string_value(entry));
+	each_item (entry, s->resolved.units)
+		if (strcmp(entry->unit, s->unit) != 0)
+			text_printf(out, "%s will move with it.\n", entry->unit);
+	each_string (shared, s->resolved.shared)
+		text_printf(out, "It requires %s, which will not move with it.\n", shared);
 	service_print_data(s, out);
 	if (s->migration)
 		service_print_migration(s, out);
 	service_print_limits(s, out);
-	if (s->joins_group && !field_get_bool(s->plan, "protected"))
+	if (s->joins_group && !s->plan.is_protected)
 		text_printf(
 			out,
 			"It joins group %s, which is interrupted if the service fails to start.\n",
-			field_get_string(s->plan, "group"));
+			s->plan.group);
 }
 
-/* Returns the URL of --check, or NULL after storing another kind of value in `s`. */
-static const char *read_check_option(struct service *s, const char *value)
+/* --check has a URL, a protocol with an optional port, or "none". */
+static void read_check_option(struct service *s, const char *value)
 {
-	const char *colon = value ? strchrnul(value, ':') : NULL;
+	const char *colon = strchrnul(value, ':');
 	uint64_t port = 0;
-	char name[16];
 
-	s->unchecked = value && strcmp(value, "none") == 0;
-	if (!value || s->unchecked || strstr(value, "://"))
-		return s->unchecked ? NULL : value;
-	(void)snprintf(name, sizeof name, "%.*s", (int)(colon - value), value);
-	if (!dialog_find_protocol(name) ||
+	if (strcmp(value, "none") == 0) {
+		s->unchecked = true;
+		return;
+	}
+	if (strstr(value, "://")) {
+		s->request.url = value;
+		return;
+	}
+	s->check.protocol = message_format("%.*s", (int)(colon - value), value);
+	if (!dialog_find_protocol(s->check.protocol) ||
 	    (*colon && parse_u64(colon + 1, 1, UINT16_MAX, &port) < 0))
 		cli_usage_error(
 			s->cli,
 			"--check needs a URL, a protocol such as smtp or smtp:587, or none");
-	s->check = json_pack("{s:s, s:o*}", "protocol", name, "port",
-			     port ? json_integer((json_int_t)port) : NULL);
-	return NULL;
+	s->check.port = (json_int_t)port;
+	s->check.present = true;
 }
 
 static void read_add_options(struct service *s, const struct cli_args *args)
@@ -254,13 +260,16 @@ static void read_add_options(struct service *s, const struct cli_args *args)
 				"--clone needs --address, and excludes --isolate and --disk");
 	if (isolate && cli_has_option(args, "no-isolate"))
 		cli_usage_error(s->cli, "--isolate and --no-isolate exclude each other");
-	s->options = json_pack("{s:s?, s:s?, s:s?, s:s?, s:s}", "address",
-			       cli_option_value(args, "address"), "disk", disk, "mount_point",
-			       s->mount_point, "check",
-			       read_check_option(s, cli_option_value(args, "check")), "mode",
-			       isolate ? "isolate"
-			       : clone ? "clone"
-				       : "");
+	for (size_t i = 0; args->options[i].name; i++)
+		if (args->value[i] && !service_is_utf8(args->value[i]))
+			cli_usage_error(s->cli, "--%s must be valid UTF-8", args->options[i].name);
+	s->request.address = cli_option_value(args, "address") ?: "";
+	s->request.disk = disk ?: "";
+	s->request.mount_point = s->mount_point ?: "";
+	s->request.isolate = isolate;
+	s->request.clone = clone;
+	if (cli_has_option(args, "check"))
+		read_check_option(s, cli_option_value(args, "check"));
 	service_read_local_data_option(s, cli_option_value(args, "local-data"));
 	service_read_storage_options(s, args);
 	if (cli_has_option(args, "no-isolate"))
@@ -273,7 +282,7 @@ static enum cli_exit accept_local_directories(struct service *s, bool dry_run)
 	if (!dry_run)
 		service_accept_local_directories(s);
 	if (s->cli->json)
-		return print_json_result(s, !dry_run, NULL);
+		return print_json_result(s, describe_addition(s, NULL), !dry_run);
 	service_print_local_directories(s, s->cli->out);
 	if (dry_run)
 		text_printf(s->cli->out, "All checks passed. Nothing was changed.\n");
@@ -282,18 +291,14 @@ static enum cli_exit accept_local_directories(struct service *s, bool dry_run)
 
 enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 {
-	struct service s = {.cli = cli,
-			    .data = json_array(),
-			    .used = json_array(),
-			    .writable = json_array(),
-			    .instances = json_array()};
+	struct service s = service_new(cli);
 	FILE *out = cli_progress_stream(cli);
 	size_t preparations;
 
 	read_add_options(&s, args);
 	service_resolve_units(&s, begin_command(&s, args));
 	service_make_plan(&s, "add-service");
-	if (field_get_bool(s.plan, "only_accepts"))
+	if (s.plan.only_accepts)
 		return accept_local_directories(&s, cli_has_option(args, "dry-run"));
 	if (s.migration) {
 		service_plan_migration(&s, args);
@@ -302,15 +307,15 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 		service_refuse_unused_copies(&s);
 	}
 	service_check_nodes(&s);
+	service_refuse_outdated_originals(&s);
 	service_choose_mount_options(&s);
 	service_make_plan(&s, "add-service"); /* now with the units' timeouts */
 	if (!cli_has_option(args, "timeout"))
-		s.timeout_us += 2 * (uint64_t)field_get_int(s.options, "start_limit_us");
+		s.timeout_us += 2 * (uint64_t)s.request.start_limit_us;
 	if (service_relies_on_isolation(&s) && !s.needs_host_mounts &&
-	    !field_get_bool(s.plan, "protected")) /* K24 */
-		(void)json_object_set_new(s.options, "read_only_shares", json_true());
-	if (s.local_data)
-		(void)json_object_set_new(s.options, "local_data", json_true());
+	    !s.plan.is_protected) /* K24 */
+		s.request.read_only_shares = true;
+	s.request.local_data = s.local_data;
 	service_make_compatible_plan(&s, "add-service"); /* now with these keys */
 	service_check_declined_restart(&s);
 	validate_plan(&s);
@@ -319,7 +324,7 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 	preparations = service_print_preparations(&s, out);
 	fflush(out);
 	if (cli_has_option(args, "dry-run") && cli->json)
-		return print_json_result(&s, false, s.running_on);
+		return print_json_result(&s, describe_addition(&s, s.running_on), false);
 	if (cli_has_option(args, "dry-run")) {
 		text_printf(cli->out, "All checks passed. Nothing was changed.\n");
 		return CLI_OK;
@@ -331,41 +336,50 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 	service_carry_out_plan(&s);
 	service_print_untested_start(&s, out);
 	if (cli->json)
-		return print_json_result(&s, true, s.node);
-	text_printf(cli->out, "%s runs on %s, in group %s.\n", s.unit, s.node,
-		    field_get_string(s.plan, "group"));
+		return print_json_result(&s, describe_addition(&s, s.node), true);
+	text_printf(cli->out, "%s runs on %s, in group %s.\n", s.unit, s.node, s.plan.group);
 	return CLI_OK;
 }
 
 /* ---- service remove ---- */
+
+static json_t *describe_removal(const struct plan *plan)
+{
+	return json_pack("{s:s, s:s, s:b, s:O*}", "group", plan->group, "resource", plan->resource,
+			 "removes_group", plan->removes_group, "units", plan->units);
+}
 
 static void apply_removal(const struct service *s)
 {
 	if (!service_is_config_active(s->cli, s->old_text))
 		cli_fail_exit(s->cli, CLI_FAILED, "Conflict",
 			      "the configuration has changed meanwhile. Repeat this command");
-	if (!service_apply_text(s->cli, field_get_string(s->plan, "text"), "--stop-groups",
-				PRINT_ON_FAILURE))
+	if (!service_apply_text(s->cli, s->plan.text, "--stop-groups", PRINT_ON_FAILURE))
 		cli_fail_exit(s->cli, s->cli->failure ?: CLI_FAILED, "NotApplied",
 			      "the new configuration was not confirmed. Check: holdfast status");
+}
+
+static struct resolution resolve_on_this_node(const struct service *s, json_t *names)
+{
+	json_t *input = message_json(resolve_request, .units = names);
+
+	return message_decode(resolution,
+			      service_try_step(s, s->cli->host, s->name, "resolve", input));
 }
 
 /* A worker starts at boot only through its umbrella, so the advice names that too. */
 static void print_disabled_units(const struct service *s)
 {
-	struct cli quiet = cli_copy_quiet(s->cli);
-	const struct service asking = {.cli = &quiet};
-	const json_t *unit, *resolved = service_run_step(
-				    &asking, s->cli->host, s->unit, "resolve",
-				    json_pack("{s:O}", "units", json_object_get(s->plan, "units")));
+	const struct resolution resolved = resolve_on_this_node(s, s->plan.units);
+	const char *unit;
 
 	fputs("It stays disabled on all nodes. To run it without the cluster, on one node:\n"
 	      "  systemctl enable --now",
 	      s->cli->out);
-	field_each (unit, resolved, "umbrellas")
-		text_printf(s->cli->out, " %s", json_string_value(unit));
-	field_each (unit, s->plan, "units")
-		text_printf(s->cli->out, " %s", json_string_value(unit));
+	each_string (unit, resolved.umbrellas)
+		text_printf(s->cli->out, " %s", unit);
+	each_string (unit, s->plan.units)
+		text_printf(s->cli->out, " %s", unit);
 	fputc('\n', s->cli->out);
 }
 
@@ -381,7 +395,7 @@ static bool undo_unfinished_copy(struct service *s, const struct cli_args *args)
 	confirm_unless_yes(s->cli, args, "Delete it");
 	/* The copy may belong to a command that still ran, and has finished during the prompt. */
 	free(s->migration);
-	(void)json_object_set_new(s->options, "replicas", service_list_volumes(s));
+	s->volumes = service_list_volumes(s, s->unit);
 	if (!service_find_unfinished_copy(s))
 		cli_fail_exit(s->cli, CLI_FAILED, "Conflict",
 			      "nothing was deleted, because another command has finished or undone "
@@ -401,37 +415,39 @@ static bool undo_unfinished_copy(struct service *s, const struct cli_args *args)
 /* Volumes and guards belong to the unit that does the work, of which s->name may be an alias. */
 static void find_storage_of_service(struct service *s, json_t *names)
 {
-	struct cli quiet = cli_copy_quiet(s->cli);
-	const json_t *resolved =
-		service_run_step(&(struct service){.cli = &quiet}, s->cli->host, s->name, "resolve",
-				 json_pack("{s:O}", "units", names));
+	const struct resolution resolved = resolve_on_this_node(s, names);
 
-	s->unit =
-		*field_get_string(resolved, "main") ? field_get_string(resolved, "main") : s->name;
-	(void)json_object_set_new(s->options, "replicas", service_list_volumes(s));
+	s->unit = *resolved.main ? resolved.main : s->name;
+	s->volumes = service_list_volumes(s, s->unit);
 }
 
 enum cli_exit cli_service_remove(struct cli *cli, const struct cli_args *args)
 {
 	bool dry_run = cli_has_option(args, "dry-run");
-	struct service s = {.cli = cli, .options = json_object()};
+	struct service s = service_new(cli);
 	json_t *names = begin_command(&s, args);
 	const char *working_unit;
 
 	find_storage_of_service(&s, names);
-	if (undo_unfinished_copy(&s, args))
-		return cli->json ? print_json_result(&s, false, NULL) : CLI_OK;
+	if (undo_unfinished_copy(&s, args)) {
+		if (cli->json)
+			return print_json_result(&s, json_pack("{s:O}", "nodes", s.plan.nodes),
+						 false);
+		return CLI_OK;
+	}
 	working_unit = s.unit;
-	if (!json_array_size(field_get_array(s.options, "replicas")))
+	if (!s.volumes.n)
 		s.unit = s.name;
+	each_item (volume, s.volumes)
+		list_append(s.request.replicas, (struct planned_volume){.volume = volume->name});
 	service_make_plan(&s, "remove-service");
 	validate_plan(&s);
 	text_printf(
 		cli_progress_stream(cli),
-		field_get_bool(s.plan, "removes_group")
+		s.plan.removes_group
 			? "%s will be stopped, and group %s removed with its address.\n"
 			: "%s will be stopped and removed. The rest of group %s will restart.\n",
-		s.unit, field_get_string(s.plan, "group"));
+		s.unit, s.plan.group);
 	fflush(NULL);
 	if (!dry_run) {
 		confirm_unless_yes(cli, args, "Remove %s", s.unit);
@@ -439,7 +455,7 @@ enum cli_exit cli_service_remove(struct cli *cli, const struct cli_args *args)
 		service_release_units(&s);
 	}
 	if (cli->json)
-		return print_json_result(&s, !dry_run, NULL);
+		return print_json_result(&s, describe_removal(&s.plan), !dry_run);
 	text_printf(cli->out, dry_run ? "%s was not changed.\n" : "%s was removed.\n", s.unit);
 	if (!dry_run) {
 		print_disabled_units(&s);

@@ -9,6 +9,7 @@
  */
 
 #include "cli/cli.h"
+#include "cli/service/messages/message.h"
 #include "cli/service/migration.h"
 #include "lib/util/time.h"
 
@@ -17,22 +18,38 @@
 
 #define SERVICE_OTHER_PROTECTION "Set up fencing or watchdogs, and leave out --isolate"
 
+/* One unit on one node. */
+struct instance {
+	const char *node, *unit;
+	bool launcher; /* The unit only starts others. */
+	bool running;
+	bool mounted;		   /* --mount-point is mounted on the node. */
+	bool claim, disable, stop; /* the steps that service_prepare_nodes() will run */
+};
+
+struct instance_list {
+	struct instance *items;
+	size_t n;
+};
+
+/* Its strings and arrays last until the command ends. */
 struct service {
 	struct cli *cli;
 	char name[SERVICE_UNIT_SIZE]; /* the first unit as the administrator has named it */
 	const char *unit;	      /* the unit that does the work for that name */
-	const json_t *resolved;	      /* the output of the step "resolve" */
-	const char *old_text;	      /* the configuration from which the plan was made */
-	const char *new_text;	      /* the configuration with the service; NULL before that */
-	const char *mount_point;      /* of --mount-point, or NULL */
-	json_t *options;	      /* the input of the plan */
-	const json_t *plan;
-	json_t *check;	 /* the protocol and port of --check, or NULL */
-	bool unchecked;	 /* --check none */
-	bool local_data; /* --local-data without directories */
+	struct resolution resolved;
+	const char *old_text;	 /* the configuration from which the plan was made */
+	const char *new_text;	 /* the configuration with the service; NULL before that */
+	const char *mount_point; /* of --mount-point, or NULL */
+	struct plan_request request;
+	struct plan plan;
+	struct health_check check; /* the protocol and port of --check, if present */
+	bool unchecked;		   /* --check none */
+	bool local_data;	   /* --local-data without directories */
 
-	struct migration *migration; /* NULL unless data move to a disk or volume */
-	bool chooses_directories;    /* The search for data must not resolve an account's links. */
+	struct migration *migration;	    /* NULL unless data move to a disk or volume */
+	struct service_volume_list volumes; /* that earlier commands have created for it */
+	bool chooses_directories; /* The search for data must not resolve an account's links. */
 
 	/* What the inspection of the nodes has found. */
 	bool joins_group;	/* the address belongs to a group that already runs */
@@ -44,8 +61,7 @@ struct service {
 	json_t *used;		/* further directories in which it has files */
 	json_t *writable;	/* further directories that its accounts can write */
 	bool runs_as_root;
-	/* Each unit on each node, as {"node", "unit", "launcher", "running", "disable", "stop"}. */
-	json_t *instances;
+	struct instance_list instances;
 	unsigned int problems;
 
 	ha_time began;	       /* when the command began to change the nodes */
@@ -57,6 +73,11 @@ struct service {
 	char failure[SERVICE_LINE_SIZE];
 };
 
+static inline bool service_is_clone(const struct service *s)
+{
+	return strcmp(s->plan.protection, "clone") == 0;
+}
+
 /* ---- service.c ---- */
 
 /*
@@ -67,12 +88,18 @@ void service_make_compatible_plan(struct service *s, const char *subcommand);
 
 /* ---- step.c ---- */
 
+/* Returns a service about which nothing is known yet. */
+struct service service_new(struct cli *cli);
+/* The encoding of a message would change any other text. */
+bool service_is_utf8(const char *text);
 /* Replaces s->plan with the output of holdfast-tool's `subcommand`. Exits on an error. */
 void service_make_plan(struct service *s, const char *subcommand);
+/* Returns the planned resource of a unit, or NULL if the service has no such unit. */
+const char *service_find_resource(const struct service *s, const char *unit);
 /* Returns whether the plan relies on isolation, as opposed to having it only for parking (K26). */
 bool service_relies_on_isolation(const struct service *s);
 /* Leaves best-effort isolation out of all later plans. Only the first reason is kept. */
-void service_forgo_isolation(const struct service *s, const char *format, ...)
+void service_forgo_isolation(struct service *s, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 /*
  * Runs another holdfast command with --json, and returns its output. On a failure, returns NULL;
@@ -95,6 +122,13 @@ bool service_is_config_active(struct cli *cli, const char *expected);
  */
 const json_t *service_run_step(const struct service *s, const char *node, const char *unit,
 			       const char *step, json_t *input);
+/* Likewise, but prints no error. A node may be down, or lack the step in its version. */
+const json_t *service_try_step(const struct service *s, const char *node, const char *unit,
+			       const char *step, json_t *input);
+/* Runs the step "inspect". The state is not `present` after an error, which was printed. */
+struct unit_state service_inspect_unit(const struct service *s, const char *node, const char *unit);
+/* Returns the floating IP without its prefix length, or "". */
+const char *service_get_floating_ip(const struct service *s);
 /* A signal stays pending until the next safe point, and cannot interrupt the undoing. */
 void service_defer_signals(void);
 /* Returns true, with s->failure, if a signal has asked the command to end. */
@@ -119,13 +153,13 @@ size_t service_print_preparations(const struct service *s, FILE *out);
 bool service_prepare_nodes(struct service *s);
 /* Enables and starts what was enabled and ran before. The cluster must not manage the units. */
 void service_restore_nodes(const struct service *s);
-/* Removes the files that service_prepare_nodes() has written for the "units" of the plan. */
+/* Removes the files that service_prepare_nodes() has written for s->plan.units. */
 void service_release_units(const struct service *s);
 bool service_group_has_leak(const struct service *s, const json_t *status);
 
 /* ---- local_data.c ---- */
 
-/* Reads the value of --local-data, or NULL, into s->local_data and s->options. */
+/* Reads the value of --local-data, or NULL, into s->local_data and s->request. */
 void service_read_local_data_option(struct service *s, const char *value);
 /* Prints the plan's part about the data. The next two functions each print a piece of that. */
 void service_print_data(const struct service *s, FILE *out);
@@ -145,7 +179,7 @@ void service_check_disk(struct service *s);
 /* ---- limits.c ---- */
 
 /* Gives the plan the mount options that the profiles of the units ask for. */
-void service_choose_mount_options(const struct service *s);
+void service_choose_mount_options(struct service *s);
 /* Prints the limits in those profiles, and the options that a disk of the group lacks. */
 void service_print_limits(const struct service *s, FILE *out);
 

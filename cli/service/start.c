@@ -57,7 +57,7 @@ static bool find_event(const struct service *s, json_int_t since, const char *na
 
 	field_each (event, reply, "events")
 		if (field_equals(event, "name", name) &&
-		    field_equals(event, "group", field_get_string(s->plan, "group"))) {
+		    field_equals(event, "group", s->plan.group)) {
 			(void)snprintf(ret, SERVICE_LINE_SIZE, "%s", field_get_string(event, key));
 			return true;
 		}
@@ -71,10 +71,8 @@ static bool wait_until_online(struct service *s, json_int_t since)
 
 	while (!find_event(s, since, "resource-start-failed", "message", s->failure)) {
 		_cleanup_json_ json_t *status = call_get_status(&quiet);
-		const json_t *group =
-			field_find_by_name(status, "groups", field_get_string(s->plan, "group"));
-		const json_t *resource = field_find_by_name(status, "resources",
-							    field_get_string(s->plan, "resource"));
+		const json_t *group = field_find_by_name(status, "groups", s->plan.group);
+		const json_t *resource = field_find_by_name(status, "resources", s->plan.resource);
 		const char *blocked = field_get_string(field_get_object(group, "blocked"), "text");
 
 		if (field_equals(group, "status", "Online") &&
@@ -101,7 +99,7 @@ struct start_times {
 static bool read_start_times(const struct service *s, json_int_t since, struct start_times *ret,
 			     char ret_failure[static SERVICE_LINE_SIZE])
 {
-	const char *resource = field_get_string(s->plan, "resource");
+	const char *resource = s->plan.resource;
 	struct cli quiet = cli_copy_quiet(s->cli);
 	_cleanup_json_ json_t *reply = call_agent(
 		&quiet, "GetEvents", json_pack("{s:I}", "since", since), CALL_TIMEOUT_US);
@@ -109,8 +107,7 @@ static bool read_start_times(const struct service *s, json_int_t since, struct s
 
 	*ret_failure = '\0';
 	field_each (event, reply, "events") {
-		bool is_check = json_equal(json_object_get(event, "monitor"),
-					   json_object_get(s->plan, "monitor"));
+		bool is_check = *s->plan.monitor && field_equals(event, "monitor", s->plan.monitor);
 		json_int_t at = field_get_int(event, "boot_us");
 
 		if (!is_check && !field_equals(event, "resource", resource))
@@ -132,7 +129,7 @@ static bool read_start_times(const struct service *s, json_int_t since, struct s
 static bool wait_for_monitor(struct service *s, json_int_t since, bool started,
 			     struct start_times *ret)
 {
-	bool has_check = json_object_get(s->plan, "monitor");
+	bool has_check = *s->plan.monitor != '\0';
 
 	for (unsigned int polls = 0; read_start_times(s, since, ret, s->failure); polls++) {
 		if (!started || (ret->began && ret->online && (ret->checked || !has_check)))
@@ -149,13 +146,8 @@ static bool wait_for_monitor(struct service *s, json_int_t since, bool started,
 
 static const char *inspect_for_leak(const struct service *s)
 {
-	const json_t *entry;
-
-	field_each (entry, s->resolved, "units") {
-		const char *leak = field_get_string(
-			service_run_step(s, s->node, field_get_string(entry, "unit"), "inspect",
-					 NULL),
-			"leak");
+	each_item (entry, s->resolved.units) {
+		const char *leak = service_inspect_unit(s, s->node, entry->unit).leak;
 
 		if (*leak)
 			return leak;
@@ -173,78 +165,93 @@ static bool is_service_sound(struct service *s, json_int_t since)
 		if (find_event(s, since, "resource-lost", "message", s->failure))
 			return false;
 		(void)snprintf(leak, sizeof leak, "%s",
-			       field_get_bool(s->plan, "isolated") ? inspect_for_leak(s) : "");
+			       s->plan.isolated ? inspect_for_leak(s) : "");
 		if (!*leak)
 			return true;
 		if (ha_time_since(clock_boottime(), began) > LEAK_LASTS_US)
 			break;
 		(void)poll(NULL, 0, POLL_MS);
 	}
-	if (field_get_bool(s->plan, "best_effort"))
+	if (s->plan.best_effort)
 		service_forgo_isolation(s, "it cannot be isolated: %.100s", leak);
 	return fail(s, "%s cannot be isolated: %.100s. " SERVICE_OTHER_PROTECTION, s->unit, leak);
 }
 
 /* What the step "find-check" has reported for all units of the service. */
 struct answers {
-	json_t *checks;		  /* the passed check of each unit that has one */
-	json_t *container_checks; /* likewise for the containers of each unit */
-	bool reachable, busy;	  /* any unit is */
-	const char *listeners;	  /* of the main unit, or of another one if that has none */
-	const char *error;	  /* why an expected check has not passed, or NULL */
-	bool fatal;		  /* that error fails the addition */
-	const char *listening;	  /* the unit of `listeners` */
-	const char *misaddressed; /* a unit that answers from the node's address, or NULL */
-	bool guessing;		  /* a unit listens or is busy, but has no check yet */
+	struct planned_check_list checks; /* that have passed in any round */
+	bool reachable, busy;		  /* any unit is */
+	const char *listeners;		  /* of the main unit, or of another one if that has none */
+	const char *error;		  /* why an expected check has not passed, or NULL */
+	bool fatal;			  /* that error fails the addition */
+	const char *listening;		  /* the unit of `listeners` */
+	const char *misaddressed;	  /* a unit that answers from the node's address, or NULL */
+	bool guessing;			  /* a unit listens or is busy, but has no check yet */
 	json_int_t at_us;
 };
 
-static const char *get_floating_ip(const struct service *s, char ret[static 64])
+/* Returns NULL if the list has no such check. */
+static const struct health_check *find_check(const struct planned_check_list *checks,
+					     const char *unit, bool of_containers)
 {
-	const char *address = field_get_string(s->options, "address");
+	each_item (entry, *checks)
+		if (strcmp(entry->unit, unit) == 0 && entry->of_containers == of_containers)
+			return &entry->check;
+	return NULL;
+}
 
-	(void)snprintf(ret, 64, "%.*s", (int)strcspn(address, "/"), address);
-	return ret;
+static void keep_check(struct answers *a, const char *unit, const struct health_check *check,
+		       bool of_containers)
+{
+	const struct planned_check entry = {
+		.unit = unit, .check = *check, .of_containers = of_containers};
+
+	if (check->present && !find_check(&a->checks, unit, of_containers))
+		list_append(a->checks, entry);
 }
 
 static void ask_unit(const struct service *s, const char *unit, struct answers *a)
 {
 	bool is_main = strcmp(unit, s->unit) == 0;
-	bool has_check = json_object_get(a->checks, unit) ||
-			 (is_main && json_object_get(s->plan, "monitor"));
-	char address[64];
-	const json_t *found = service_run_step(
-		s, s->node, unit, "find-check",
-		json_pack("{s:s, s:O*, s:b}", "address", get_floating_ip(s, address), "check",
-			  is_main ? s->check : NULL, "no_trial", has_check));
-	json_t *check = json_object_get(found, "check");
+	struct check_request request = {.address = service_get_floating_ip(s),
+					.no_trial = find_check(&a->checks, unit, false) ||
+						    (is_main && *s->plan.monitor)};
+	struct check_report found;
 
-	if (!found || *field_get_string(found, "error")) {
-		a->error = found ? field_get_string(found, "error") : "its node has not answered";
-		a->fatal |= !found || field_get_bool(found, "fatal") || (is_main && s->check);
+	if (is_main)
+		request.check = s->check;
+	found = message_decode(check_report,
+			       service_run_step(s, s->node, unit, "find-check",
+						message_encode(check_request, &request)));
+	if (!found.present) {
+		a->error = "its node has not answered";
+		a->fatal = true;
+		return;
 	}
-	if (check)
-		(void)json_object_set(a->checks, unit, check);
-	if (json_object_get(found, "alive"))
-		(void)json_object_set(a->container_checks, unit, json_object_get(found, "alive"));
-	if (*field_get_string(found, "listeners") && (is_main || !*a->listeners)) {
-		a->listeners = field_get_string(found, "listeners");
+	if (*found.error) {
+		a->error = found.error;
+		a->fatal |= found.fatal || request.check.present;
+	}
+	keep_check(a, unit, &found.check, false);
+	keep_check(a, unit, &found.alive, true);
+	if (*found.listeners && (is_main || !*a->listeners)) {
+		a->listeners = found.listeners;
 		a->listening = unit;
 	}
-	if (field_get_bool(found, "misaddressed"))
+	if (found.misaddressed)
 		a->misaddressed = unit;
-	a->reachable |= field_get_bool(found, "reachable");
-	a->busy |= field_get_bool(found, "busy");
-	a->guessing |= !check && !has_check && field_get_bool(found, "busy");
-	a->at_us = a->at_us ?: field_get_int(found, "at_us");
+	a->reachable |= found.reachable;
+	a->busy |= found.busy;
+	a->guessing |= found.busy && !found.check.present && !request.no_trial;
+	a->at_us = a->at_us ?: found.at_us;
 }
 
 /* A URL with the floating IP also proves a port that only a firewall rule forwards. */
 static bool must_find_listener(const struct service *s)
 {
-	const char *url = field_get_string(s->options, "check");
-	char address[64];
-	size_t n = strlen(get_floating_ip(s, address));
+	const char *url = s->request.url;
+	const char *address = service_get_floating_ip(s);
+	size_t n = strlen(address);
 	const char *host = url + strcspn(url, "/");
 
 	host += strspn(host, "/[");
@@ -253,8 +260,8 @@ static bool must_find_listener(const struct service *s)
 
 static const char *find_address_setting(const struct service *s, const char *unit)
 {
-	const char *setting = field_get_string(
-		service_run_step(s, s->node, unit, "find-setting", NULL), "setting");
+	const json_t *reply = service_run_step(s, s->node, unit, "find-setting", NULL);
+	const char *setting = message_decode(address_setting, reply).setting;
 
 	return *setting ? setting : "its configuration";
 }
@@ -262,47 +269,43 @@ static const char *find_address_setting(const struct service *s, const char *uni
 static bool explain_missing_answer(struct service *s, const struct answers *a)
 {
 	static const char way_out[] = "If that is intended, add --check none";
-	char address[64];
+	const char *address = service_get_floating_ip(s);
 
 	if (a->misaddressed && a->fatal)
 		return fail(s,
 			    "%s has not passed its check: %s. Make it listen on %s itself, and not "
 			    "on all addresses; see %.300s",
-			    s->unit, a->error, get_floating_ip(s, address),
-			    find_address_setting(s, a->misaddressed));
-	if (a->reachable || !must_find_listener(s))
-		return !a->fatal ||
-		       fail(s, "%s has not passed its check: %s. %s", s->unit, a->error, way_out);
+			    s->unit, a->error, address, find_address_setting(s, a->misaddressed));
+	if (a->reachable || !must_find_listener(s)) {
+		if (a->fatal)
+			return fail(s, "%s has not passed its check: %s. %s", s->unit, a->error,
+				    way_out);
+		return true;
+	}
 	if (*a->listeners)
 		return fail(
 			s,
 			"%s does not listen on %s, but only on %s. To change that on all nodes, "
 			"see %.300s. If clients need no access, add --check none",
-			s->unit, get_floating_ip(s, address), a->listeners,
-			find_address_setting(s, a->listening));
-	return fail(s, "%s has not opened a socket on %s. %s", s->unit, get_floating_ip(s, address),
-		    way_out);
+			s->unit, address, a->listeners, find_address_setting(s, a->listening));
+	return fail(s, "%s has not opened a socket on %s. %s", s->unit, address, way_out);
 }
 
 /* Waits until the service listens on its floating IP and passes the checks that it should pass. */
 static bool wait_for_answers(struct service *s, json_int_t since, struct answers *a)
 {
-	const uint64_t limit_us =
-		MAX((uint64_t)field_get_int(s->options, "start_limit_us"), IDLE_MAX_US);
+	const uint64_t limit_us = MAX((uint64_t)s->request.start_limit_us, IDLE_MAX_US);
 	const ha_time began = clock_boottime();
 	ha_time active_at = began;
 	bool has_told = false;
-	const json_t *entry;
 
 	do {
 		uint64_t waited_us = ha_time_since(clock_boottime(), began);
 		bool unreachable;
 
-		*a = (struct answers){.checks = a->checks,
-				      .container_checks = a->container_checks,
-				      .listeners = ""};
-		field_each (entry, s->resolved, "units")
-			ask_unit(s, field_get_string(entry, "unit"), a);
+		*a = (struct answers){.checks = a->checks, .listeners = ""};
+		each_item (entry, s->resolved.units)
+			ask_unit(s, entry->unit, a);
 		unreachable = must_find_listener(s) && !a->reachable;
 		if (!unreachable && !a->error && !(a->guessing && waited_us < IDLE_MAX_US))
 			return true;
@@ -343,24 +346,18 @@ static bool keeps_no_unaccepted_data(struct service *s)
  */
 static json_int_t measure_contention_us(const struct service *s, const struct start_times *t)
 {
-	const json_t *start =
-		field_get_object(service_run_step(s, s->node, s->unit, "inspect", NULL), "start");
+	const struct start_measurement start = service_inspect_unit(s, s->node, s->unit).start;
 
-	if (!start)
+	if (!start.present)
 		return 0;
-	return MAX(t->online - t->began - field_get_int(start, "activation_us"), 0) +
-	       field_get_int(start, "cpu_wait_us");
+	return MAX(t->online - t->began - start.activation_us, 0) + start.cpu_wait_us;
 }
 
-/*
- * Returns false with s->failure. Sets the plan's options "start_us", "contention_us", "checks" and
- * "has_data".
- */
+/* Adds what the running service has shown to s->request. Returns false with s->failure. */
 static bool follow_start(struct service *s, json_int_t since)
 {
-	bool started = !field_equals(s->plan, "protection", "clone") &&
-		       (service_needs_restart(s) || !s->running_on);
-	struct answers answers = {.checks = json_object(), .container_checks = json_object()};
+	bool started = !service_is_clone(s) && (service_needs_restart(s) || !s->running_on);
+	struct answers answers = {0};
 	struct start_times t = {0};
 	ha_time settled_at;
 
@@ -376,21 +373,17 @@ static bool follow_start(struct service *s, json_int_t since)
 	settled_at = ha_time_add(clock_boottime(), SETTLE_US);
 	if (!s->unchecked && !wait_for_answers(s, since, &answers))
 		return false;
-	(void)json_object_set_new(s->options, "contention_us",
-				  json_integer(started ? measure_contention_us(s, &t) : 0));
+	s->request.contention_us = started ? measure_contention_us(s, &t) : 0;
 	(void)poll(NULL, 0, ha_time_poll_timeout_ms(settled_at, clock_boottime()));
 	/* A check is tried about once a second, so it may pass up to a second late. */
-	t.checked = t.checked ?: answers.reachable ? answers.at_us : 0;
+	if (!t.checked && answers.reachable)
+		t.checked = answers.at_us;
 	t.online = MAX(t.online, t.checked - (json_int_t)USEC_PER_SEC);
 	if (!is_service_sound(s, since) || !keeps_no_unaccepted_data(s))
 		return false;
-	(void)json_object_update_new(
-		s->options,
-		json_pack("{s:I, s:o, s:o, s:b}", "start_us", started ? t.online - t.began : 0,
-			  "checks", answers.checks, "container_checks", answers.container_checks,
-			  "has_data",
-			  json_array_size(s->data) ||
-				  json_array_size(field_get_array(s->plan, "mount_points"))));
+	s->request.start_us = started ? t.online - t.began : 0;
+	s->request.checks = answers.checks;
+	s->request.has_data = json_array_size(s->data) || json_array_size(s->plan.mount_points);
 	return !service_is_interrupted(s);
 }
 
@@ -399,17 +392,19 @@ static bool follow_start(struct service *s, json_int_t since)
 static bool print_journal(const struct service *s, const char *node, const char *unit)
 {
 	json_int_t seconds = (json_int_t)(ha_time_since(clock_boottime(), s->began) / USEC_PER_SEC);
-	const json_t *line, *journal = service_run_step(s, node, unit, "journal",
-							json_pack("{s:I}", "seconds", seconds + 1));
+	json_t *input = message_json(journal_request, .seconds = seconds + 1);
+	const struct journal_excerpt journal =
+		message_decode(journal_excerpt, service_run_step(s, node, unit, "journal", input));
+	const char *line;
 	bool lacks_family = false;
 
-	if (!json_array_size(field_get_array(journal, "lines")))
+	if (!json_array_size(journal.lines))
 		return false;
 	text_printf(s->cli->err, "The journal of %s on %s (result: %s):\n", unit, node,
-		    field_get_string(journal, "result"));
-	field_each (line, journal, "lines") {
-		text_printf(s->cli->err, "  %s\n", json_string_value(line));
-		lacks_family |= strstr(json_string_value(line), strerror(EAFNOSUPPORT)) != NULL;
+		    journal.result);
+	each_string (line, journal.lines) {
+		text_printf(s->cli->err, "  %s\n", line);
+		lacks_family |= strstr(line, strerror(EAFNOSUPPORT)) != NULL;
 	}
 	if (lacks_family && service_relies_on_isolation(s))
 		fputs("An isolated unit cannot use packet sockets. " SERVICE_OTHER_PROTECTION ".\n",
@@ -419,13 +414,12 @@ static bool print_journal(const struct service *s, const char *node, const char 
 
 static void print_diagnosis(const struct service *s)
 {
-	const json_t *entry, *node;
+	const char *node;
 
-	field_each (entry, s->resolved, "units")
-		field_each (node, s->plan, "nodes")
-			if ((!s->node || strcmp(s->node, json_string_value(node)) == 0) &&
-			    print_journal(s, json_string_value(node),
-					  field_get_string(entry, "unit")))
+	each_item (entry, s->resolved.units)
+		each_string (node, s->plan.nodes)
+			if ((!s->node || strcmp(s->node, node) == 0) &&
+			    print_journal(s, node, entry->unit))
 				break;
 	if (s->advice)
 		text_printf(s->cli->err, "%s\n", s->advice);
@@ -444,11 +438,9 @@ static void remove_from_cluster(const struct service *s)
 			      "service remove %s",
 			      s->unit, s->unit);
 	if (s->joins_group && !s->had_leak && service_group_has_leak(s, call_get_status(cli)))
-		(void)service_run_command(cli,
-					  (const char *[]){"group", "clear-leak",
-							   field_get_string(s->plan, "group"),
-							   NULL},
-					  cli->err);
+		(void)service_run_command(
+			cli, (const char *[]){"group", "clear-leak", s->plan.group, NULL},
+			cli->err);
 }
 
 /* The service must not return to an original that may lack writes. */
@@ -467,11 +459,9 @@ static _Noreturn void keep_moved_data(const struct service *s)
 static bool change_group(struct service *s, const char *verb)
 {
 	return service_run_command(s->cli,
-				   (const char *[]){"group", verb,
-						    field_get_string(s->plan, "group"), "--wait",
-						    NULL},
+				   (const char *[]){"group", verb, s->plan.group, "--wait", NULL},
 				   s->cli->err) ||
-	       fail(s, "cannot %s group %s", verb, field_get_string(s->plan, "group"));
+	       fail(s, "cannot %s group %s", verb, s->plan.group);
 }
 
 static _Noreturn void undo_addition(struct service *s)
@@ -487,7 +477,7 @@ static _Noreturn void undo_addition(struct service *s)
 		service_abandon_copies(s);
 	if (s->stopped_group)
 		(void)change_group(&(struct service){.cli = s->cli, .plan = s->plan}, "start");
-	else if (!field_get_bool(s->plan, "protected"))
+	else if (!s->plan.is_protected)
 		service_restore_nodes(s);
 	if (s->migration)
 		service_delete_copies(s);
@@ -496,28 +486,22 @@ static _Noreturn void undo_addition(struct service *s)
 
 static void print_checks(const struct service *s, FILE *out)
 {
-	const json_t *checks = field_get_object(s->options, "checks"), *entry;
-
-	field_each (entry, s->resolved, "units") {
-		const char *unit = field_get_string(entry, "unit");
-		const json_t *check = json_object_get(checks, unit);
+	each_item (entry, s->resolved.units) {
+		const char *unit = entry->unit;
+		const struct health_check *check = find_check(&s->request.checks, unit, false);
 
 		if (strcmp(strrchr(unit, '.') ?: "", ".timer") == 0)
 			continue;
-		if (json_object_get(field_get_object(s->options, "container_checks"), unit))
+		if (find_check(&s->request.checks, unit, true))
 			text_printf(out, "A monitor checks that the containers of %s run.\n", unit);
-		if (field_equals(check, "type", "script"))
+		if (check && check->command)
 			text_printf(out, "The health check of %s runs %s.\n", unit,
-				    json_string_value(
-					    json_array_get(field_get_array(check, "command"), 0)));
+				    strings_get(check->command, 0));
 		else if (check)
 			text_printf(out, "The health check of %s asks %s on port %u (%s).\n", unit,
-				    field_get_string(check, "address"),
-				    (unsigned int)field_get_int(check, "port"),
-				    field_get_string(check, json_object_get(check, "protocol")
-								    ? "protocol"
-								    : "type"));
-		else if (strcmp(unit, s->unit) != 0 || !*field_get_string(s->options, "check"))
+				    check->address, (unsigned int)check->port,
+				    *check->protocol ? check->protocol : check->type);
+		else if (strcmp(unit, s->unit) != 0 || !*s->request.url)
 			text_printf(out, "%s has no health check, so a hang will not be noticed.\n",
 				    unit);
 	}
@@ -526,27 +510,26 @@ static void print_checks(const struct service *s, FILE *out)
 /* Says what a failover, a pause and a network outage cost the service. */
 static void print_waiting(const struct service *s, FILE *out)
 {
-	json_int_t delay_us = field_get_int(s->plan, "failover_delay_us");
-	const char *obstacle = field_get_string(s->plan, "restarts_because");
+	json_int_t delay_us = s->plan.failover_delay_us;
+	const char *obstacle = s->plan.restarts_because;
 
-	if (field_equals(s->plan, "protection", "clone"))
+	if (service_is_clone(s))
 		return;
 	if (*obstacle)
 		text_printf(out, "A loss of quorum restarts the service, because %s.\n", obstacle);
-	if (json_array_size(field_get_array(s->plan, "nodes")) < 2)
+	if (json_array_size(s->plan.nodes) < 2)
 		return;
 	text_printf(out, "With the start of the service, a failover takes about %s.\n",
-		    text_duration(field_get_int(s->plan, "failover_us") +
-				  field_get_int(s->options, "start_us")));
+		    text_duration(s->plan.failover_us + s->request.start_us));
 	if (delay_us)
 		text_printf(out, "That includes a wait of %s for a silent node (failover_delay).\n",
 			    text_duration(delay_us));
-	else if (field_get_bool(s->options, "delay_needs_parking"))
+	else if (s->request.delay_needs_parking)
 		fputs("A node has an older version of Holdfast. When all nodes are upgraded, set\n"
 		      "failover_delay = \"3s\" for the group, to wait for a paused node.\n",
 		      out);
 	text_printf(out, "A pause of its node of up to %s causes no failover.\n",
-		    text_duration(field_get_int(s->plan, "tolerated_pause_us")));
+		    text_duration(s->plan.tolerated_pause_us));
 }
 
 /*
@@ -555,23 +538,21 @@ static void print_waiting(const struct service *s, FILE *out)
  */
 static void complete_configuration(struct service *s)
 {
-	const json_t *added = s->plan;
+	const struct plan added = s->plan;
 	FILE *out = cli_progress_stream(s->cli);
 
 	s->old_text = config_fetch_text(s->cli);
 	service_make_compatible_plan(s, "complete-service");
-	if (!field_equals(s->plan, "text", s->old_text) &&
+	if (strcmp(s->plan.text, s->old_text) != 0 &&
 	    (!service_is_config_active(s->cli, s->old_text) ||
-	     !service_apply_text(s->cli, field_get_string(s->plan, "text"), NULL,
-				 PRINT_ON_FAILURE))) {
+	     !service_apply_text(s->cli, s->plan.text, NULL, PRINT_ON_FAILURE))) {
 		s->plan = added;
-		(void)json_object_del(s->options, "checks");
-		(void)json_object_del(s->options, "container_checks");
+		s->request.checks = (struct planned_check_list){0};
 		print_checks(s, out);
 		text_printf(s->cli->err,
 			    "Automatic health checks and parking could not be configured.\n"
 			    "Add them to group %s with 'holdfast config edit'.\n",
-			    field_get_string(added, "group"));
+			    added.group);
 		return;
 	}
 	print_checks(s, out);
@@ -587,8 +568,8 @@ static bool apply_addition(struct service *s)
 		return false;
 	if (!service_is_config_active(s->cli, s->old_text))
 		return fail(s, "the configuration has changed meanwhile. Repeat this command");
-	confirmed = service_apply_text(s->cli, field_get_string(s->plan, "text"),
-				       s->migration ? "--stop-groups" : NULL, PRINT_ALWAYS);
+	confirmed = service_apply_text(s->cli, s->plan.text, s->migration ? "--stop-groups" : NULL,
+				       PRINT_ALWAYS);
 	if (!confirmed && s->cli->failure == CLI_FAILED &&
 	    service_is_config_active(s->cli, s->old_text))
 		return fail(s, "the nodes did not accept the new configuration");
@@ -605,8 +586,7 @@ static bool apply_addition(struct service *s)
 /* The last pass must read the data of the node on which the service ran last. */
 static bool stop_protected_service(struct service *s)
 {
-	const json_t *group = field_find_by_name(call_get_status(s->cli), "groups",
-						 field_get_string(s->plan, "group"));
+	const json_t *group = field_find_by_name(call_get_status(s->cli), "groups", s->plan.group);
 
 	if (*field_get_string(group, "current") &&
 	    !field_equals(group, "current", s->migration->nodes[s->migration->source]))
@@ -622,9 +602,8 @@ static void move_data_of_protected_service(struct service *s)
 	if (!service_copy_while_running(s) || !stop_protected_service(s) ||
 	    !service_switch_to_storage(s) || !apply_addition(s) || !change_group(s, "start"))
 		undo_addition(s);
-	s->node = field_get_string(field_find_by_name(call_get_status(s->cli), "groups",
-						      field_get_string(s->plan, "group")),
-				   "current");
+	s->node = field_get_string(
+		field_find_by_name(call_get_status(s->cli), "groups", s->plan.group), "current");
 }
 
 static bool add_and_start(struct service *s)
@@ -641,11 +620,10 @@ static bool add_and_start(struct service *s)
  */
 static bool retry_without_isolation(struct service *s)
 {
-	if (!field_get_bool(s->plan, "best_effort") ||
-	    !json_object_get(s->options, "not_isolated_because") || service_is_interrupted(s))
+	if (!s->plan.best_effort || !*s->request.not_isolated_because || service_is_interrupted(s))
 		return false;
 	text_printf(s->cli->err, "%s must be restarted without isolation, because %s.\n", s->unit,
-		    field_get_string(s->options, "not_isolated_because"));
+		    s->request.not_isolated_because);
 	remove_from_cluster(s);
 	s->new_text = s->running_on = s->node = NULL;
 	s->old_text = config_fetch_text(s->cli);
@@ -660,7 +638,7 @@ void service_carry_out_plan(struct service *s)
 		cli_fail_exit(s->cli, CLI_FAILED, "Conflict",
 			      "the configuration has changed meanwhile. Repeat this command");
 	service_defer_signals();
-	if (field_get_bool(s->plan, "protected")) {
+	if (s->plan.is_protected) {
 		move_data_of_protected_service(s);
 		return;
 	}

@@ -18,27 +18,46 @@
  * A standby may wait for two rehearsals, or fetch a few hundred files one by one. A directory may
  * have millions of files.
  */
-#define STANDBY_TIMEOUT_US (600 * USEC_PER_SEC)
+#define LONG_STEP_TIMEOUT_US (600 * USEC_PER_SEC)
+
+struct service service_new(struct cli *cli)
+{
+	return (struct service){.cli = cli,
+				.resolved = message_empty(resolution),
+				.request = message_empty(plan_request),
+				.plan = message_empty(plan),
+				.data = message_keep(json_array()),
+				.used = message_keep(json_array()),
+				.writable = message_keep(json_array())};
+}
+
+static uint64_t get_step_timeout_us(const struct service *s, const char *step)
+{
+	static const char *const long_steps[] = {"check-standby", "sync-standby",
+						 "inspect-directory"};
+
+	for (size_t i = 0; i < sizeof long_steps / sizeof *long_steps; i++)
+		if (strcmp(step, long_steps[i]) == 0)
+			return LONG_STEP_TIMEOUT_US;
+	if (strcmp(step, "start") == 0 || strcmp(step, "stop") == 0)
+		return STEP_TIMEOUT_US +
+		       (uint64_t)(s->request.start_limit_us + 2 * s->request.stop_limit_us);
+	return STEP_TIMEOUT_US;
+}
 
 const json_t *service_run_step(const struct service *s, const char *node, const char *unit,
 			       const char *step, json_t *input)
 {
 	struct cli target = cli_copy_nonfatal(s->cli);
-	uint64_t timeout_us = strstr(step, "-standby") || strstr(step, "-directory")
-				      ? STANDBY_TIMEOUT_US
-				      : STEP_TIMEOUT_US;
 	const json_t *output;
 
-	if (strcmp(step, "start") == 0 || strcmp(step, "stop") == 0)
-		timeout_us += (uint64_t)(field_get_int(s->options, "start_limit_us") +
-					 2 * field_get_int(s->options, "stop_limit_us"));
 	target.json = false; /* Standard output is reserved for the final result. */
 	target.host = node;
 	output = json_object_get(call_agent(&target, "UnitStep",
 					    json_pack("{s:s, s:s, s:s*, s:o}", "unit", unit, "step",
 						      step, "mount_point", s->mount_point, "input",
 						      input ?: json_object()),
-					    timeout_us),
+					    get_step_timeout_us(s, step)),
 				 "output");
 	if (!json_object_get(output, "failure"))
 		return output;
@@ -46,24 +65,60 @@ const json_t *service_run_step(const struct service *s, const char *node, const 
 	return NULL;
 }
 
+const json_t *service_try_step(const struct service *s, const char *node, const char *unit,
+			       const char *step, json_t *input)
+{
+	struct cli quiet = cli_copy_quiet(s->cli);
+
+	return service_run_step(&(struct service){.cli = &quiet}, node, unit, step, input);
+}
+
+struct unit_state service_inspect_unit(const struct service *s, const char *node, const char *unit)
+{
+	return message_decode(unit_state, service_run_step(s, node, unit, "inspect", NULL));
+}
+
+const char *service_get_floating_ip(const struct service *s)
+{
+	return message_format("%.*s", (int)strcspn(s->request.address, "/"), s->request.address);
+}
+
+bool service_is_utf8(const char *text)
+{
+	json_auto_t *string = json_string(text);
+
+	return string;
+}
+
 void service_make_plan(struct service *s, const char *subcommand)
 {
 	char *argv[] = {(char *)TOOL, (char *)(uintptr_t)subcommand, NULL};
+	json_auto_t *input = NULL;
 
-	if (json_object_update_new(s->options,
-				   json_pack("{s:s, s:s, s:s, s:O*}", "text", s->old_text, "unit",
-					     s->unit, "name", s->name, "units",
-					     json_object_get(s->resolved, "units"))) < 0)
+	if (!service_is_utf8(s->old_text))
 		cli_usage_error(s->cli, "the configuration must be valid UTF-8");
-	s->plan = tool_run_and_parse_json(s->cli, argv, s->options);
+	s->request.text = s->old_text;
+	s->request.name = s->name;
+	s->request.unit = s->unit;
+	s->request.units = s->resolved.units;
+	input = message_encode(plan_request, &s->request);
+	s->plan = message_decode(plan, tool_run_and_parse_json(s->cli, argv, input));
+}
+
+const char *service_find_resource(const struct service *s, const char *unit)
+{
+	each_item (entry, s->plan.resources)
+		if (strcmp(entry->unit, unit) == 0)
+			return entry->resource;
+	return NULL;
 }
 
 bool service_relies_on_isolation(const struct service *s)
 {
-	return field_get_bool(s->plan, "isolated") && !field_get_bool(s->plan, "best_effort");
+	return s->plan.isolated && !s->plan.best_effort;
 }
 
-void service_forgo_isolation(const struct service *s, const char *format, ...)
+void service_forgo_isolation(struct service *s, const char *format, ...)
 {
 	char reason[SERVICE_LINE_SIZE];
 	va_list args;
@@ -71,9 +126,8 @@ void service_forgo_isolation(const struct service *s, const char *format, ...)
 	va_start(args, format);
 	(void)vsnprintf(reason, sizeof reason, format, args);
 	va_end(args);
-	if (!json_object_get(s->options, "not_isolated_because"))
-		(void)json_object_set_new(s->options, "not_isolated_because",
-					  status_string_to_json(reason));
+	if (!*s->request.not_isolated_because)
+		s->request.not_isolated_because = message_keep_text(reason);
 }
 
 json_t *service_run_command(struct cli *cli, const char *const words[], FILE *err)

@@ -78,6 +78,15 @@ def test_directories_share_a_disk(c):
     assert 'already has the data of' in c.run('n1', f'{ADD} --isolate --yes --disk {DISK}')
     c.run(c.group('n3', 'app')['current'], 'grep 2 /var/db/rows/a')
 
+    # The same holds for a unit that an upgrade has renamed.
+    c.run('n1', 'holdfast service remove app --yes')
+    c.install_unit('ExecStart=sleep infinity', 'app2')
+    renamed = ADD.replace('app', 'app2') + ' --isolate --yes --check none'
+    c.refuses(f'{renamed} --local-data=/var/db/rows', f'Add --disk {DISK} to use them')
+    output = c.run('n1', f'{renamed} --disk {DISK} --data /var/db/rows')
+    assert 'already has the data of /var/db/rows' in output, output
+    c.run(c.group('n3', 'app2')['current'], 'grep 2 /var/db/rows/a')
+
 
 def test_directory_is_added_later(c):
     c.on_hosts('mkdir -p /var/late/deep; chown shop /var/late')

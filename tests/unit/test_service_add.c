@@ -78,7 +78,7 @@ static const char *plan(const char *subcommand, const char *text, const char *fi
 TEST(isolated_service_cannot_write_to_disks_or_shares)
 {
 	const char *text = plan("add-service", WITH_WITNESS,
-				ADDRESS ", " DISK ", 'mode': 'isolate', 'read_only_shares': true");
+				ADDRESS ", " DISK ", 'isolate': true, 'read_only_shares': true");
 
 	assert_has(text, "isolate_on_quorum_loss = true;");
 	assert_has(text, "read_only_shares = true;");
@@ -98,13 +98,13 @@ TEST(accepted_directories_are_added_to_the_earlier_ones)
 
 TEST(service_that_must_run_only_once_needs_more_than_an_arbiter)
 {
-	static const char *const refused[] = {ADDRESS ", 'mode': 'isolate'", ADDRESS ", " DISK,
-					      ADDRESS ", " DISK ", 'mode': 'clone'",
-					      ADDRESS ", 'replicas': []", "'mode': ''"};
+	static const char *const refused[] = {ADDRESS ", 'isolate': true", ADDRESS ", " DISK,
+					      ADDRESS ", " DISK ", 'clone': true",
+					      ADDRESS ", 'binds': []", "'clone': false"};
 
 	EACH (fields, refused)
 		assert_has(plan("add-service", WITH_ARBITER, *fields), "NeedsWitness");
-	assert_has(plan("add-service", WITH_ARBITER, ADDRESS ", 'mode': 'clone'"), "clone = true;");
+	assert_has(plan("add-service", WITH_ARBITER, ADDRESS ", 'clone': true"), "clone = true;");
 }
 
 TEST(removal_keeps_the_resources_that_the_administrator_has_added)
@@ -116,16 +116,16 @@ TEST(removal_keeps_the_resources_that_the_administrator_has_added)
 		"type = \"systemd\"; unit = \"other.service\"; isolate_on_quorum_loss = true;",
 	};
 	const char *added =
-		plan("add-service", WITH_WITNESS, ADDRESS ", " DISK ", 'mode': 'isolate'");
+		plan("add-service", WITH_WITNESS, ADDRESS ", " DISK ", 'isolate': true");
 	const char *first = strstr(added, "{ type = ");
 
 	assert_non_null(first);
-	assert_lacks(plan("remove-service", added, "'mode': ''"), "hf-test");
+	assert_lacks(plan("remove-service", added, "'clone': false"), "hf-test");
 	EACH (other, others) {
 		const char *text = format_text("%.*s{ name = \"other\"; %s },\n%s",
 					       (int)(first - added), added, *other, first);
 
-		text = plan("remove-service", text, "'mode': ''");
+		text = plan("remove-service", text, "'clone': false");
 		assert_has(text, *other);
 		assert_lacks(text, UNIT);
 		assert_lacks(text, "hf-test-disk");
@@ -141,7 +141,7 @@ TEST(removal_keeps_the_resources_that_the_administrator_has_added)
 TEST(directories_are_bound_from_one_disk)
 {
 	json_auto_t *reply =
-		run_tool("add-service", WITH_WITNESS, ADDRESS ", " BINDS ", 'mode': 'isolate'");
+		run_tool("add-service", WITH_WITNESS, ADDRESS ", " BINDS ", 'isolate': true");
 	const char *text = field_get_string(reply, "text");
 
 	assert_has(text,
@@ -154,13 +154,13 @@ TEST(directories_are_bound_from_one_disk)
 		    "'binds': ['/srv/d'], 'storage': '/var/lib/holdfast-data/hf-test-disk'");
 	assert_has(text, "srv-d\"; depends = \"hf-test-dir2\";");
 	assert_has(text, "\"hf-test-disk\", \"hf-test-dir3\" ];");
-	assert_lacks(plan("remove-service", text, "'mode': ''"), "hf-test");
+	assert_lacks(plan("remove-service", text, "'clone': false"), "hf-test");
 }
 
 TEST(directories_are_bound_from_one_volume_once_it_exists)
 {
 	static const char fields[] =
-		ADDRESS ", 'mode': 'isolate', 'binds': ['/srv/a', '/srv/b'], "
+		ADDRESS ", 'isolate': true, 'binds': ['/srv/a', '/srv/b'], "
 			"'replicas': [{'volume': 'v', 'directory': '/var/lib/holdfast-data/v'}], "
 			"'storage': '/var/lib/holdfast-data/v'";
 	const char *text = plan("add-service", WITH_WITNESS VOLUME,
@@ -171,11 +171,11 @@ TEST(directories_are_bound_from_one_volume_once_it_exists)
 	assert_has(plan("add-service", WITH_WITNESS, fields), "depends = [ \"hf-test-ip\" ];");
 }
 
-#define COMPLETE(text, fields) plan("complete-service", text, "'checks': {}, " fields)
+#define COMPLETE(text, fields) plan("complete-service", text, fields)
 
 TEST(service_with_data_waits_for_a_paused_node_even_if_it_cannot_be_parked)
 {
-	const char *plain = plan("add-service", WITH_WITNESS, ADDRESS ", 'mode': 'isolate'");
+	const char *plain = plan("add-service", WITH_WITNESS, ADDRESS ", 'isolate': true");
 	const char *disk = plan("add-service", WITH_WATCHDOG, ADDRESS ", " DISK);
 
 	assert_has(COMPLETE(plain, "'has_data': true"), "failover_delay = \"3s\";");
@@ -183,13 +183,13 @@ TEST(service_with_data_waits_for_a_paused_node_even_if_it_cannot_be_parked)
 	assert_lacks(COMPLETE(plain, "'has_data': false"), "failover_delay");
 	assert_has(disk, "failover_delay = \"3s\";");
 	assert_lacks(disk, "park_timeout");
-	disk = plan("add-service", WITH_WITNESS, ADDRESS ", " DISK ", 'mode': 'isolate'");
+	disk = plan("add-service", WITH_WITNESS, ADDRESS ", " DISK ", 'isolate': true");
 	assert_has(disk, "park_timeout");
 }
 
 TEST(failover_delay_follows_the_services_of_the_group)
 {
-	const char *text = plan("add-service", WITH_WITNESS, ADDRESS ", 'mode': 'isolate'");
+	const char *text = plan("add-service", WITH_WITNESS, ADDRESS ", 'isolate': true");
 	const char *first = strstr(text, "{ type = ");
 
 	text = format_text(
@@ -199,7 +199,7 @@ TEST(failover_delay_follows_the_services_of_the_group)
 	assert_has(text, "failover_delay = \"2s\";");
 	assert_has(COMPLETE(text, "'start_us': 1000000"), "failover_delay = \"2s\";");
 	assert_has(COMPLETE(text, "'start_us': 9000000"), "failover_delay = \"4s\";");
-	assert_lacks(plan("remove-service", text, "'mode': ''"), "failover_delay");
+	assert_lacks(plan("remove-service", text, "'clone': false"), "failover_delay");
 }
 
 #define DECLINED    "'not_isolated_because': 'of an option'"
@@ -243,7 +243,7 @@ TEST(service_is_isolated_unasked_only_if_its_group_can_then_be_parked)
 	assert_has(add_second_service(ADDRESS), "unit = \"b.service\"; " BEST_EFFORT);
 	assert_has(add_second_service(ADDRESS ", " DECLINED), "unit = \"b.service\";\n");
 	assert_lacks(plan("add-service", WITH_WATCHDOG, ADDRESS ", " DISK), "isolat");
-	assert_has(plan("add-service", WITH_WATCHDOG, ADDRESS ", 'replicas': []"), BEST_EFFORT);
+	assert_has(plan("add-service", WITH_WATCHDOG, ADDRESS ", 'binds': []"), BEST_EFFORT);
 	assert_has(plan("add-service", WITH_FENCING(", " FENCED_NODE("3")), ADDRESS), BEST_EFFORT);
 	assert_has(plan("add-service", WITH_FENCING(""), ADDRESS), "unit = \"" UNIT "\";\n");
 }
@@ -267,7 +267,7 @@ TEST(service_that_joins_a_reserved_disk_is_isolated_in_addition_to_its_watchdog)
 static struct node {
 	const char *setting, *program; /* the unit's only command */
 	bool delegates, has_containers, commands_fail;
-	const char *profile, *containers; /* as JSON, or NULL */
+	const char *profile, *container; /* as JSON, or NULL */
 } node;
 
 static int reset_node(void **)
@@ -331,9 +331,9 @@ FAKE(int, isolation_open_unit_cgroup)(const char *, pid_t *)
 	return -ESRCH;
 }
 
-FAKE(json_t *, profile_find)(const char *, bool)
+FAKE(struct profile, profile_find)(const char *, bool)
 {
-	return NULL;
+	return message_empty(profile);
 }
 
 FAKE(bool, container_is_engine_unit)(const char *)
@@ -341,9 +341,13 @@ FAKE(bool, container_is_engine_unit)(const char *)
 	return node.has_containers;
 }
 
-FAKE(json_t *, container_list)(const char *)
+FAKE(bool, container_find_all)(const char *, struct container_list *ret)
 {
-	return node.containers ? parse_json(node.containers) : NULL;
+	*ret = (struct container_list){0};
+	if (node.container)
+		list_append(*ret,
+			    message_decode(container, message_keep(parse_json(node.container))));
+	return node.container;
 }
 
 static const char *command_user; /* of the latest command */
@@ -383,9 +387,9 @@ TEST(unit_that_needs_the_mounts_of_the_host_is_recognized)
 
 static const char *find_data(void)
 {
-	json_auto_t *profile = node.profile ? parse_json(node.profile) : NULL;
-	struct application_data data = application_find_data(UNIT, profile, NULL);
-	json_auto_t *found = data.found, *used = data.used, *writable = data.writable;
+	json_auto_t *values = node.profile ? parse_json(node.profile) : NULL;
+	const struct profile profile = message_decode(profile, values);
+	const json_t *found = application_find_data(UNIT, &profile, &(struct data_request){0}).data;
 
 	command_user = command_user ?: "";
 	return keep_until_exit(json_dumps(found, 0));
@@ -407,9 +411,9 @@ TEST(data_that_cannot_be_located_count_as_local, reset_node)
 {
 	node.has_containers = true;
 	assert_has(find_data(), "has not answered");
-	node.containers = format_text("[{'mounts': [{'RW': true, 'Name': '%064d'}]}]", 0);
+	node.container = format_text("{'mounts': [{'RW': true, 'Name': '%064d'}]}", 0);
 	assert_has(find_data(), "anonymous volume");
-	node.containers = "[]";
+	node.container = "{}";
 	assert_string_equal(find_data(), "[]");
 	node.profile = "{'data_command': ['list']}";
 	node.commands_fail = true;
@@ -427,9 +431,9 @@ static const struct situation {
 } * situation;
 
 /* The command runs in a child process that exits without freeing these replies. */
-FAKE(const json_t *, service_run_step)
-(const struct service *, const char *name, const char *, const char *step, json_t *input)
+FAKE(json_t *, call_agent)(struct cli *cli, const char *, json_t *input, uint64_t)
 {
+	const char *name = cli->host, *step = format_text("%s", field_get_string(input, "step"));
 	json_t *reply = parse_json("{'load_state': 'loaded', 'allows_private_mounts': true, "
 				   "'done': true}");
 	json_t *changes =
@@ -437,7 +441,7 @@ FAKE(const json_t *, service_run_step)
 
 	json_decref(input);
 	(void)json_object_update(reply, changes);
-	return json_is_null(changes) ? NULL : reply;
+	return json_is_null(changes) ? NULL : json_pack("{s:o}", "output", reply);
 }
 
 FAKE(json_t *, call_get_status)(struct cli *)
@@ -450,19 +454,14 @@ FAKE(json_t *, call_get_status)(struct cli *)
 
 static enum cli_exit check_and_prepare_nodes(struct cli *cli, const struct cli_args *)
 {
-	struct service s = {
-		.cli = cli,
-		.unit = UNIT,
-		.mount_point = situation->has_disk ? "/srv/data" : NULL,
-		.resolved = parse_json("{'units': [{'unit': '" UNIT "'}]}"),
-		.plan = parse_json("{'nodes': ['n1', 'n2'], 'group': 'app', 'isolated': true, "
-				   "'mount_points': []}"),
-		.options = json_object(),
-		.data = json_array(),
-		.instances = json_array(),
-	};
+	struct service s = service_new(cli);
 	bool prepared;
 
+	s.unit = UNIT;
+	s.mount_point = situation->has_disk ? "/srv/data" : NULL;
+	list_append(s.resolved.units, (struct service_unit){.unit = UNIT});
+	s.plan = message_decode(
+		plan, parse_json("{'nodes': ['n1', 'n2'], 'group': 'app', 'isolated': true}"));
 	(void)on_exit(exit_at_once, NULL);
 	service_check_nodes(&s);
 	(void)service_print_preparations(&s, cli->out);

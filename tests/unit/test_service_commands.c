@@ -109,14 +109,21 @@ FAKE(json_t *, call_agent)(struct cli *cli, const char *method, json_t *paramete
 /* The text of a plan is the name of its subcommand. */
 FAKE(void, service_make_plan)(struct service *s, const char *subcommand)
 {
-	json_t *plan = parse_json("{'group': 'app', 'resource': 'app-service', 'isolated': true, "
-				  "'resources': {'app.service': 'app-service'}, "
-				  "'nodes': ['n1', 'n2'], 'mount_points': []}");
+	const struct plan_request *in = &s->request;
+	json_t *plan =
+		parse_json("{'group': 'app', 'resource': 'app-service', 'isolated': true, "
+			   "'resources': [{'unit': 'app.service', 'resource': 'app-service'}], "
+			   "'nodes': ['n1', 'n2'], 'mount_points': []}");
 
 	(void)json_object_update(plan, parse_json(cluster.plan ?: "{}"));
 	(void)json_object_set_new(plan, "text", json_string(subcommand));
-	s->plan = plan;
-	log_action("plan %s %s", subcommand, format_json(s->options));
+	s->plan = message_decode(plan, plan);
+	log_action("plan %s%s%s%s%s", subcommand, in->read_only_shares ? " read_only_shares" : "",
+		   in->local_data ? " local_data" : "",
+		   *in->not_isolated_because
+			   ? format_text(" not_isolated_because %s", in->not_isolated_because)
+			   : "",
+		   in->checks.n ? format_text(" check of %s", in->checks.items[0].unit) : "");
 }
 
 FAKE(char *, config_fetch_text)(struct cli *)
@@ -167,19 +174,18 @@ TEST(addition_sets_its_keys_although_the_witness_is_offline)
 {
 	cluster = (struct cluster){0};
 	assert_has(run(ADD " --local-data", CLI_OK, ""),
-		   "'local_data': true, 'mode': '', 'mount_point': null, "
-		   "'read_only_shares': true}\n"
+		   "plan add-service read_only_shares local_data\n"
 		   "n1 describe-profile\nn2 describe-profile\napply add-service\n");
-	assert_has(actions, "'checks': {'app.service': {'type': 'tcp'}}");
+	assert_has(actions, "local_data check of app.service\n");
 	assert_has(actions, "apply complete-service\n");
 	assert_lacks(run(ADD, CLI_OK, ""), "local_data");
 }
 
 TEST(yes_does_not_choose_the_protection)
 {
-	cluster = (struct cluster){.plan = "{'needs': 'isolate'}"};
+	cluster = (struct cluster){.plan = "{'needs_isolation': true}"};
 	assert_lacks(run(ADD " --yes", CLI_USAGE, "add --isolate"), "apply");
-	cluster.plan = "{'needs': 'clone'}";
+	cluster.plan = "{'needs_clone': true}";
 	assert_lacks(run(ADD " --yes", CLI_USAGE, "add --clone"), "apply");
 }
 

@@ -8,15 +8,16 @@ static struct observed_service service = {.resource = "app", .unit = "app.servic
 static int setup(void **)
 {
 	service.exempt = json_pack("[s, s]", "/var/lib/app/disk", "/var/lib/accepted");
-	service.profile = json_pack("{s:[s], s:[s], s:[s]}", "data", "/var/cache/app/K*", "caches",
-				    "/var/cache/app", "not_data", "/var/www");
+	service.profile_values = json_pack("{s:[s], s:[s], s:[s]}", "data", "/var/cache/app/K*",
+					   "caches", "/var/cache/app", "not_data", "/var/www");
+	service.profile = message_decode(profile, service.profile_values);
 	return scratch_new(NULL);
 }
 
 static int teardown(void **state)
 {
 	json_decref((json_t *)(uintptr_t)service.exempt);
-	json_decref(service.profile);
+	json_decref(service.profile_values);
 	return scratch_remove(state);
 }
 

@@ -526,15 +526,16 @@ FAKE(int, sd_bus_get_property_trivial)
 	return 0;
 }
 
-static json_t *make_profile(void)
+static struct profile make_profile(const char *configuration)
 {
-	return json_pack("{s:[s], s:[s]}", "configuration", in_scratch("etc/app"), "test", "check");
+	return (struct profile){.configuration = message_keep(json_pack("[s]", configuration)),
+				.test = message_keep(json_pack("[s]", "check"))};
 }
 
 /* Returns whether the standby runs the profile's test on the configuration in etc/app. */
 static bool is_configuration_tested(void)
 {
-	json_auto_t *profile = make_profile();
+	const struct profile profile = make_profile(in_scratch("etc/app"));
 	const struct standby s = {.unit = "app.service", .profile = profile, .mounts = mounts};
 	_cleanup_(manifest_free) struct manifest manifest = {0};
 
@@ -589,7 +590,7 @@ TEST(account_cannot_add_files_of_root_to_the_configuration, setup, root_scratch_
 		{"echo include /srv/test/private/key >main.conf; chown nobody main.conf", false},
 		{"echo include /srv/test/private/key >main.conf; chown nobody .", false},
 	};
-	json_auto_t *profile = make_profile();
+	const struct profile profile = make_profile(in_scratch("etc/app"));
 	const struct standby s = {.unit = "app.service", .profile = profile, .mounts = mounts};
 
 	EACH (row, rows) {
@@ -632,16 +633,16 @@ TEST(files_that_the_command_names_are_compared_but_not_copied_unasked, setup, ro
 	}
 }
 
-static const char *listeners = "[]";
+static struct listening_socket listener;
 
-FAKE(json_t *, application_list_listeners)(const char *)
+FAKE(struct listening_socket_list, application_list_listeners)(const char *)
 {
-	return parse_json(listeners);
+	return (struct listening_socket_list){&listener, 1};
 }
 
 static json_t *list_files_in_etc(const json_t *compared)
 {
-	json_auto_t *profile = json_pack("{s:[s]}", "configuration", "/etc/app");
+	const struct profile profile = make_profile("/etc/app");
 	char *added[] = {(char *)(uintptr_t)json_string_value(compared), NULL};
 	const struct standby s = {.unit = "app.service",
 				  .profile = profile,
@@ -689,7 +690,7 @@ TEST(only_keys_on_which_no_client_relies_count_as_generated, setup, root_scratch
 				 "echo -----BEGIN PRIVATE KEY----- | tee control.key >../..%s; "
 				 "echo key %s >main.conf; %s",
 				 snakeoil, snakeoil, row->change);
-		listeners = format_text("[{'port': %d}]", row->port);
+		listener.port = row->port;
 		files = run_step_in_child(list_files_in_etc, added);
 		listing = field_get_object(field_get_object(files, row->path), "listing");
 		if (!listing || field_get_bool(listing, "generated") != row->generated)
@@ -710,7 +711,7 @@ TEST(setting_of_the_address_is_named, setup, root_scratch_remove)
 		{"0.0.0.0", "# Bind to any address\n  # interface: 192.0.2.1", "'interface' in"},
 		{"127.0.0.1", "password = s3cret", "/srv/test/etc/app/a.conf"},
 	};
-	json_auto_t *profile = make_profile();
+	const struct profile profile = make_profile(in_scratch("etc/app"));
 	const struct standby s = {.unit = "app.service", .profile = profile, .mounts = mounts};
 
 	shell_in_scratch("mkdir etc/app");
@@ -718,7 +719,7 @@ TEST(setting_of_the_address_is_named, setup, root_scratch_remove)
 		json_auto_t *reply = NULL;
 
 		scratch_write("etc/app/a.conf", (*row)[1], 0644);
-		listeners = format_text("[{'address': '%s'}]", (*row)[0]);
+		listener.address = (*row)[0];
 		reply = setting_find_address(&s, NULL);
 		assert_has(field_get_string(reply, "setting"), (*row)[2]);
 	}
@@ -727,7 +728,7 @@ TEST(setting_of_the_address_is_named, setup, root_scratch_remove)
 /* A directory such as /root may be all that protects a file. */
 TEST(manifest_has_every_directory_above_its_files, setup, root_scratch_remove)
 {
-	json_auto_t *profile = make_profile();
+	const struct profile profile = make_profile(in_scratch("etc/app"));
 	const struct standby s = {.unit = "app.service", .profile = profile, .mounts = mounts};
 	_cleanup_(manifest_free) struct manifest manifest = {0};
 
@@ -743,7 +744,7 @@ static json_t *find_local_profile(const json_t *)
 {
 	if (unshare(CLONE_NEWNS) < 0 || mount(in_scratch("etc"), "/etc", NULL, MS_BIND, NULL) < 0)
 		abort();
-	return profile_find("app.service", false);
+	return profile_load("app.service", false);
 }
 
 TEST(profile_that_an_account_can_change_is_refused, setup, root_scratch_remove)

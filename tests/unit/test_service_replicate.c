@@ -32,6 +32,7 @@
 /* The command and each step run in child processes, so this is in shared memory. */
 static struct world {
 	/* The situation. */
+	const char *unit;
 	bool is_protected;	    /* the service is in the cluster already */
 	const char *owner;	    /* where the cluster runs it */
 	const char *owner_later;    /* the same after the first pass */
@@ -159,7 +160,7 @@ static json_t *run_step_on_node(const json_t *call)
 	    mount(in_scratch(node), "/run/srv", NULL, MS_BIND | MS_REC, NULL) < 0 ||
 	    mount("/run/srv/units", "/etc/systemd/system", NULL, MS_BIND, NULL) < 0)
 		abort();
-	return migrate_run_step(UNIT, field_get_string(call, "step"),
+	return migrate_run_step(w->unit, field_get_string(call, "step"),
 				json_object_get(call, "input"));
 }
 
@@ -319,7 +320,7 @@ static int setup(void **)
 {
 	w = mmap(NULL, sizeof *w, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	assert_true(w != MAP_FAILED);
-	*w = (struct world){.owner = "n1", .running = true};
+	*w = (struct world){.unit = UNIT, .owner = "n1", .running = true};
 	root_scratch_new("/run");
 	attach_volume();
 	shell_in_scratch(
@@ -337,23 +338,24 @@ static int teardown(void **state)
 
 static enum cli_exit plan_and_replicate(struct cli *cli, const struct cli_args *args)
 {
-	struct service s = {
-		.cli = cli,
-		.unit = UNIT,
-		.resolved = json_pack("{s:[{s:s}]}", "units", "unit", UNIT),
-		.options = json_object(),
-		.plan = json_pack("{s:[s, s], s:s, s:s, s:s, s:b}", "nodes", "n1", "n2", "stem",
-				  "app", "group", "app", "volume_group", "vg", "protected",
-				  w->is_protected),
-		.instances = json_pack("[{s:s, s:s, s:b, s:b}]", "node", "n1", "unit", UNIT,
-				       "running", w->running, "stop", true),
-	};
+	struct service s = service_new(cli);
 
-	if (w->has_volume)
-		(void)json_object_update_new(
-			(json_t *)(uintptr_t)s.plan,
-			json_pack("{s:[{s:s, s:s}], s:{s:s}}", "disks", "device", DEVICE,
-				  "mount_point", in_scratch("mounted"), "resources", UNIT, "app"));
+	s.unit = w->unit;
+	list_append(s.resolved.units, (struct service_unit){.unit = s.unit});
+	list_append(s.instances,
+		    (struct instance){
+			    .node = "n1", .unit = s.unit, .running = w->running, .stop = true});
+	s.plan.nodes = json_pack("[s, s]", "n1", "n2");
+	s.plan.stem = s.plan.group = "app";
+	s.plan.volume_group = "vg";
+	s.plan.is_protected = w->is_protected;
+	if (w->has_volume) {
+		list_append(s.plan.disks,
+			    (struct planned_disk){.device = DEVICE,
+						  .mount_point = in_scratch("mounted")});
+		list_append(s.plan.resources,
+			    (struct planned_unit){.unit = s.unit, .resource = "app"});
+	}
 	service_read_storage_options(&s, args);
 	service_plan_migration(&s, args);
 	service_carry_out_plan(&s);
@@ -651,6 +653,19 @@ TEST(complete_volume_is_neither_deleted_nor_copied_again, setup, teardown)
 	expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
 }
 
+/* A package upgrade has renamed the unit, after the service was removed from the cluster. */
+TEST(renamed_unit_keeps_the_data_of_its_former_name, setup, teardown)
+{
+	(void)replicate(APPLIED);
+	shell_in_scratch("echo outdated >n1/data/table");
+	w->unit = "app2.service";
+	(void)replicate(APPLIED);
+	assert_int_equal(w->passes, 0);
+	assert_has(w->notes, "app2.service");
+	shell_in_scratch("grep -q complete=yes n2/units/app2.service.d/*.conf");
+	expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
+}
+
 TEST(guards_outweigh_notes_that_say_that_the_volume_is_incomplete, setup, teardown)
 {
 	w->failing_step = "call VolumeModify";
@@ -878,7 +893,10 @@ TEST(only_an_empty_and_unused_disk_becomes_a_volume_group, setup, teardown)
 
 static json_t *search_disk(const json_t *input)
 {
-	return application_search_disk("", input);
+	const struct storage_request request = message_decode(storage_request, input);
+
+	return message_json(disk_search,
+			    .found = application_search_disk("", request.device, request.files));
 }
 
 /* Another node may have the disk mounted, so a replay of its journal would corrupt it. */

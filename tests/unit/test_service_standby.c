@@ -50,9 +50,9 @@ FAKE(sd_bus *, unit_get_bus)(void)
 	return NULL;
 }
 
-FAKE(json_t *, profile_find)(const char *, bool)
+FAKE(struct profile, profile_find)(const char *, bool)
 {
-	return NULL;
+	return message_empty(profile);
 }
 
 FAKE(bool, unit_is_running)(const char *)
@@ -428,12 +428,9 @@ TEST(accepted_findings_are_private, setup, scratch_remove)
 
 static const char *find_restart_policy(const char *command, const char *output)
 {
-	json_auto_t *policy = NULL;
-
 	node.command = command;
 	node.output = output;
-	policy = container_find_restart_policy(UNIT);
-	return format_text("%s", json_string_value(policy) ?: "");
+	return container_find_restart_policy(UNIT);
 }
 
 /* With a restart policy, the engine would start a second copy on a standby. */
@@ -452,11 +449,10 @@ TEST(restart_policy_is_found_wherever_it_is_set, setup, scratch_remove)
 
 TEST(engine_that_does_not_answer_is_not_taken_for_an_empty_one, setup, scratch_remove)
 {
-	json_auto_t *containers = NULL;
+	struct container_list containers;
 
 	node.command = "docker start app";
-	containers = container_list(UNIT);
-	assert_null(containers);
+	assert_false(container_find_all(UNIT, &containers));
 }
 
 TEST(container_that_runs_on_a_standby_is_an_obstacle, setup, scratch_remove)
@@ -498,11 +494,13 @@ TEST(no_word_of_a_command_line_is_executed, setup, scratch_remove)
 
 TEST(check_command_is_tried_as_the_user_that_the_profile_names, setup, scratch_remove)
 {
-	json_auto_t *profile = parse_json("{'check': {'command': ['probe'], 'user': 'app'}}");
-	json_auto_t *found = NULL;
+	json_auto_t *values = parse_json("{'check': {'command': ['probe'], 'user': 'app'}}");
+	const struct profile profile = message_decode(profile, values);
+	const struct check_request request = message_empty(check_request);
+	struct check_report found;
 
 	node.output = "";
-	found = application_find_check(UNIT, profile, NULL);
+	found = application_find_check(UNIT, &profile, &request);
 	assert_string_equal(actions, "run as app\n");
-	assert_string_equal(field_get_string(field_get_object(found, "check"), "user"), "app");
+	assert_string_equal(found.check.user, "app");
 }

@@ -38,6 +38,7 @@ struct search {
 	size_t n_inodes;
 	bool reachable, fatal, misaddressed;
 	char error[200];
+	struct health_check passed;
 };
 
 /* ---- dialogs ---- */
@@ -164,21 +165,19 @@ static void add_listener(struct search *s, struct listener l)
 }
 
 /* A published port is a NAT rule, for which no process of the unit needs to have a socket. */
-static void add_published_ports(struct search *s, const json_t *container)
+static void add_published_ports(struct search *s, const struct container *container)
 {
-	json_t *ports = json_object_get(container, "ports"), *bindings;
-	const json_t *binding;
 	const char *name;
+	json_t *bindings;
 
-	json_object_foreach (ports, name, bindings) {
-		field_each (binding, ports, name) {
-			const char *address = field_get_string(binding, "HostIp");
-			struct listener l = {
-				.udp = strstr(name, "/udp"),
-				.port = (uint16_t)strtoul(field_get_string(binding, "HostPort"),
-							  NULL, 10)};
+	json_object_foreach (container->ports, name, bindings) {
+		for (size_t i = 0; i < json_array_size(bindings); i++) {
+			const struct port_binding b =
+				message_decode(port_binding, json_array_get(bindings, i));
+			struct listener l = {.udp = strstr(name, "/udp"),
+					     .port = (uint16_t)strtoul(b.port, NULL, 10)};
 
-			if (address_parse(*address ? address : "0.0.0.0", &l.bound) >= 0)
+			if (address_parse(*b.address ? b.address : "0.0.0.0", &l.bound) >= 0)
 				add_listener(s, l);
 		}
 	}
@@ -214,7 +213,7 @@ static const char *format_endpoint(const struct sockaddr_storage *address, const
 	return ret;
 }
 
-static json_t *describe_listeners(const struct search *s)
+static const char *describe_listeners(const struct search *s)
 {
 	char text[TRIALS_MAX * (ENDPOINT_SIZE + 2)] = "", endpoint[ENDPOINT_SIZE];
 
@@ -222,7 +221,7 @@ static json_t *describe_listeners(const struct search *s)
 		(void)snprintf(text + strlen(text), sizeof text - strlen(text), "%s%s",
 			       i ? ", " : "",
 			       format_endpoint(&s->listeners[i].bound, &s->listeners[i], endpoint));
-	return json_string(text);
+	return message_keep_text(text);
 }
 
 /* ---- checks ---- */
@@ -233,23 +232,26 @@ static const char *describe_error(int error)
 		return "the server refuses all clients";
 	if (error == -EADDRNOTAVAIL)
 		return "the answer comes from another address, so clients discard it";
-	return error == -ETIMEDOUT ? "no answer" : dialog_describe_error(error) ?: strerror(-error);
+	if (error == -ETIMEDOUT)
+		return "no answer";
+	return dialog_describe_error(error) ?: strerror(-error);
 }
 
-/* `keys` has a protocol, or send, expect and quit. Returns the monitor if the dialog passes. */
-static json_t *try_check(struct search *s, const struct listener *l, const json_t *keys)
+static const char *null_if_empty(const char *text)
 {
-	const struct dialog_protocol *protocol =
-		dialog_find_protocol(field_get_string(keys, "protocol"));
-	const struct dialog own = {json_string_value(json_object_get(keys, "send")),
-				   json_string_value(json_object_get(keys, "expect")),
-				   json_string_value(json_object_get(keys, "quit"))};
+	return *text ? text : NULL;
+}
+
+/* `keys` has a protocol, or send, expect and quit. Sets s->passed if the dialog passes. */
+static void try_check(struct search *s, const struct listener *l, const struct health_check *keys)
+{
+	const struct dialog_protocol *protocol = dialog_find_protocol(keys->protocol);
+	const struct dialog own = {null_if_empty(keys->send), null_if_empty(keys->expect),
+				   null_if_empty(keys->quit)};
 	const struct dialog *dialog = protocol ? &protocol->dialog : &own;
-	const struct dialog refused = {dialog->send, field_get_string(keys, "refusal"),
-				       dialog->quit};
+	const struct dialog refused = {dialog->send, keys->refusal, dialog->quit};
 	char text[ENDPOINT_SIZE];
 	int r = answers_from_other_address(l, dialog) ? -EADDRNOTAVAIL : try_dialog(l, dialog);
-	json_t *check;
 
 	if (r == 0 && *refused.expect && try_dialog(l, &refused) == 0)
 		r = -EKEYREJECTED;
@@ -258,53 +260,52 @@ static json_t *try_check(struct search *s, const struct listener *l, const json_
 		s->fatal = r == -EKEYREJECTED || r == -ETIMEDOUT || r == -EADDRNOTAVAIL;
 		(void)snprintf(s->error, sizeof s->error, "%s: %s",
 			       format_endpoint(&l->target, l, text), describe_error(r));
-		return NULL;
+		return;
 	}
-	check = check_alloc(json_deep_copy(keys));
-	(void)json_object_update_new(
-		check, json_pack("{s:s, s:s, s:i}", "type", l->udp ? "udp" : "tcp", "address",
-				 address_format(&l->target, text), "port", l->port));
-	return check;
+	s->passed = *keys;
+	s->passed.present = true;
+	s->passed.type = l->udp ? "udp" : "tcp";
+	s->passed.address = message_keep_text(address_format(&l->target, text));
+	s->passed.port = l->port;
 }
 
 /* Tries the check on its own port or, if the service does not listen there, on its other ports. */
-static json_t *try_known_check(struct search *s, const json_t *keys)
+static void try_known_check(struct search *s, const struct health_check *keys)
 {
-	const struct dialog_protocol *protocol =
-		dialog_find_protocol(field_get_string(keys, "protocol"));
-	json_int_t port = field_get_int(keys, "port") ?: protocol ? protocol->port : 0;
-	bool udp = protocol && protocol->udp, has_port = field_get_int(keys, "port");
-	json_t *check = NULL;
+	const struct dialog_protocol *protocol = dialog_find_protocol(keys->protocol);
+	bool udp = protocol && protocol->udp, has_port = keys->port != 0;
+	json_int_t port = protocol && !has_port ? protocol->port : keys->port;
 	size_t trials = 0;
 
 	for (size_t i = 0; i < s->n; i++)
 		has_port |= s->listeners[i].port == port && s->listeners[i].udp == udp;
 	(void)snprintf(s->error, sizeof s->error, "it has no %s socket for that check",
 		       udp ? "UDP" : "TCP");
-	for (const struct listener *l = s->listeners; !check && l < s->listeners + s->n; l++)
+	for (const struct listener *l = s->listeners; !s->passed.present && l < s->listeners + s->n;
+	     l++)
 		if (l->udp == udp && l->serves_fip == s->reachable && l->target.ss_family &&
 		    (!has_port || l->port == port) && trials++ < TRIALS_MAX)
-			check = try_check(s, l, keys);
-	return check;
+			try_check(s, l, keys);
 }
 
-static json_t *try_command(struct search *s, const char *unit, const json_t *keys)
+static void try_command(struct search *s, const char *unit, const struct health_check *keys)
 {
-	json_auto_t *check = check_alloc(json_deep_copy(keys));
+	json_t *command = message_keep(json_array());
 	_cleanup_free_ char *output = NULL;
-	const json_t *word;
+	const char *word;
 
 	/* With %I replaced as in systemd, each instance of a template checks itself. */
-	field_each (word, keys, "command")
-		(void)json_array_set_new(json_object_get(check, "command"), word_i,
-					 unit_insert_instance(unit, json_string_value(word)));
-	(void)json_object_set_new(check, "type", json_string("script"));
-	if (application_run(field_get_array(check, "command"),
-			    json_string_value(json_object_get(check, "user")), TRIAL_TIMEOUT_US,
-			    true, &output))
-		return json_incref(check);
-	(void)snprintf(s->error, sizeof s->error, "%.*s", (int)strcspn(output, "\n"), output);
-	return NULL;
+	each_string (word, keys->command)
+		(void)json_array_append_new(command, unit_insert_instance(unit, word));
+	if (!application_run(command, null_if_empty(keys->user), TRIAL_TIMEOUT_US, true, &output)) {
+		(void)snprintf(s->error, sizeof s->error, "%.*s", (int)strcspn(output, "\n"),
+			       output);
+		return;
+	}
+	s->passed = *keys;
+	s->passed.present = true;
+	s->passed.type = "script";
+	s->passed.command = command;
 }
 
 /*
@@ -334,32 +335,33 @@ static const char *guess_protocol(const struct listener *l)
 	return name;
 }
 
-static json_t *guess_check(struct search *s)
+static void guess_check(struct search *s)
 {
-	json_t *check = NULL;
+	struct health_check keys = message_empty(health_check);
 
-	for (size_t i = 0; !check && i < s->n && i < TRIALS_MAX; i++) {
+	for (size_t i = 0; !s->passed.present && i < s->n && i < TRIALS_MAX; i++) {
 		const struct listener *l = &s->listeners[i];
-		const char *protocol = l->target.ss_family ? guess_protocol(l) : NULL;
-		json_auto_t *keys = json_pack("{s:s?}", "protocol", protocol);
 
-		if (!protocol)
+		keys.protocol = l->target.ss_family ? guess_protocol(l) : NULL;
+		if (!keys.protocol)
 			continue;
-		check = try_check(s, l, keys);
-		if (!check && l->udp && s->fatal)
-			return NULL;
+		try_check(s, l, &keys);
+		if (!s->passed.present && l->udp && s->fatal)
+			return;
 	}
 	/* A server need not answer a protocol that was only guessed. */
 	s->fatal = false;
 	s->error[0] = '\0';
-	return check;
 }
 
-static json_t *try_any_check(struct search *s, const char *unit, const json_t *keys)
+static void try_any_check(struct search *s, const char *unit, const struct health_check *keys)
 {
-	if (json_object_get(keys, "command"))
-		return try_command(s, unit, keys);
-	return keys ? try_known_check(s, keys) : guess_check(s);
+	if (keys->command)
+		try_command(s, unit, keys);
+	else if (keys->present)
+		try_known_check(s, keys);
+	else
+		guess_check(s);
 }
 
 static bool is_unit_busy(const char *unit)
@@ -373,30 +375,34 @@ static bool is_unit_busy(const char *unit)
 }
 
 /* Returns the monitor that notices the death of a container, if the unit needs and passes it. */
-static json_t *try_container_check(const char *unit)
+static struct health_check try_container_check(const char *unit)
 {
-	struct search unused = {0};
-	json_auto_t *keys = NULL;
+	struct health_check keys = message_empty(health_check);
+	struct search s = {.passed = keys};
 	char tool[PATH_MAX];
 
-	if (!container_needs_monitor(unit) || program_find_executable("holdfast-tool", tool) < 0)
-		return NULL;
-	keys = json_pack("{s:[s, s, s]}", "command", tool, "containers", unit);
-	return try_command(&unused, unit, keys);
+	if (container_needs_monitor(unit) && program_find_executable("holdfast-tool", tool) >= 0) {
+		keys.command = message_keep(json_pack("[s, s, s]", tool, "containers", unit));
+		try_command(&s, unit, &keys);
+	}
+	return s.passed;
 }
 
 static void find_listeners(struct search *s, const char *unit)
 {
-	json_auto_t *containers = container_list(unit), *pids = unit_list_processes(unit);
+	json_auto_t *pids = NULL;
+	struct container_list containers;
 
+	(void)container_find_all(unit, &containers);
+	pids = unit_list_processes(unit);
 	for (size_t i = 0; i < json_array_size(pids); i++)
 		add_socket_inodes((pid_t)json_integer_value(json_array_get(pids, i)), s);
-	for (size_t i = 0; i < json_array_size(containers); i++)
-		add_container_inodes(s, (pid_t)field_get_int(json_array_get(containers, i), "pid"));
+	each_item (container, containers)
+		add_container_inodes(s, (pid_t)container->pid);
 	port_for_each_listener(add_socket, s);
 	free(TAKE_PTR(s->inodes));
-	for (size_t i = 0; i < json_array_size(containers); i++)
-		add_published_ports(s, json_array_get(containers, i));
+	each_item (container, containers)
+		add_published_ports(s, container);
 	qsort(s->listeners, s->n, sizeof *s->listeners, compare_listeners);
 }
 
@@ -408,36 +414,42 @@ bool application_is_listening(const char *unit)
 	return s.n > 0;
 }
 
-json_t *application_find_check(const char *unit, const json_t *profile, const json_t *input)
+struct check_report application_find_check(const char *unit, const struct profile *profile,
+					   const struct check_request *request)
 {
-	const json_t *keys = field_get_object(input, "check") ?: field_get_object(profile, "check");
-	ha_time began = clock_boottime();
-	struct search s = {0};
-	json_t *check = NULL;
+	struct check_report report = {.error = "", .at_us = (json_int_t)clock_boottime().us};
+	struct search s = {.passed = message_empty(health_check)};
 
-	if (address_parse(field_get_string(input, "address"), &s.fip) < 0)
+	if (address_parse(request->address, &s.fip) < 0)
 		s.fip.ss_family = AF_UNSPEC;
 	find_listeners(&s, unit);
-	if (!field_get_bool(input, "no_trial"))
-		check = try_any_check(&s, unit, keys);
-	return json_pack(
-		"{s:o, s:b, s:o*, s:o*, s:o, s:b, s:b, s:b, s:I}", "listeners",
-		describe_listeners(&s), "reachable", s.reachable, "check", check, "alive",
-		try_container_check(unit), "error", status_string_to_json(check ? "" : s.error),
-		"fatal", !check && s.fatal, "misaddressed", !check && s.misaddressed, "busy",
-		!(check && s.reachable) && is_unit_busy(unit), "at_us", (json_int_t)began.us);
+	if (!request->no_trial)
+		try_any_check(&s, unit, request->check.present ? &request->check : &profile->check);
+	report.listeners = describe_listeners(&s);
+	report.reachable = s.reachable;
+	report.check = s.passed;
+	report.alive = try_container_check(unit);
+	report.busy = !(s.passed.present && s.reachable) && is_unit_busy(unit);
+	if (!s.passed.present) {
+		report.error = message_keep_text(s.error);
+		report.fatal = s.fatal;
+		report.misaddressed = s.misaddressed;
+	}
+	return report;
 }
 
-json_t *application_list_listeners(const char *unit)
+struct listening_socket_list application_list_listeners(const char *unit)
 {
-	_cleanup_free_ struct search *s = check_alloc(calloc(1, sizeof *s));
-	json_t *list = check_alloc(json_array());
+	struct listening_socket_list list = {0};
+	struct search s = {0};
 	char text[INET6_ADDRSTRLEN];
 
-	find_listeners(s, unit);
-	for (const struct listener *l = s->listeners; l < s->listeners + s->n; l++)
-		(void)json_array_append_new(list, json_pack("{s:s, s:i, s:b}", "address",
-							    address_format(&l->bound, text), "port",
-							    l->port, "udp", l->udp));
+	find_listeners(&s, unit);
+	for (const struct listener *l = s.listeners; l < s.listeners + s.n; l++) {
+		const char *address = message_keep_text(address_format(&l->bound, text));
+
+		list_append(list, (struct listening_socket){
+					  .address = address, .port = l->port, .udp = l->udp});
+	}
 	return list;
 }

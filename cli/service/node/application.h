@@ -5,11 +5,12 @@
 /*
  * What `holdfast service add` finds out about an application on one node
  * (docs/design/applications.md). This code runs as root in holdfast-tool, may block, and calls
- * step_fail() if systemd does not answer. Returned JSON values are new references.
+ * step_fail() if systemd does not answer. Returned JSON values are new references. Returned
+ * structs, which cli/service/messages/fields.h describes, last until the process exits.
  */
 
+#include "cli/service/messages/message.h"
 #include "cli/tool/tools.h"
-#include "include/status.h"
 
 #include <systemd/sd-bus.h>
 
@@ -31,11 +32,13 @@ _Noreturn void step_fail(const char *format, ...) __attribute__((format(printf, 
  */
 json_t *profile_parse(const char *text, char ret_errmsg[static PROFILE_ERRMSG_SIZE]);
 /*
- * Returns the profile that lists `unit`, or with `by_name` the one whose file is named like the
- * unit. Returns NULL if there is none. Fails the step if a profile is invalid, or if
- * another account can change it.
+ * Parses the profile that lists `unit`, or with `by_name` the one whose file is named like the
+ * unit. Returns NULL if there is none. Fails the step if a profile is invalid, or if another
+ * account can change it.
  */
-json_t *profile_find(const char *unit, bool by_name);
+json_t *profile_load(const char *unit, bool by_name);
+/* Likewise, for a short-lived process. All fields are empty if there is no profile. */
+struct profile profile_find(const char *unit, bool by_name);
 
 /* ---- unit.c ---- */
 
@@ -72,12 +75,8 @@ json_t *unit_list_start_words(const char *unit);
 json_t *unit_list_processes(const char *unit);
 /* Returns the units that start `unit` at boot or on demand. */
 json_t *unit_list_launchers(const char *unit);
-/*
- * Finds the units that do the work for the array `names`. Returns {"units": [{"unit", "depends"}]}
- * in the order of their start, the "main" unit, the "umbrellas" that only start those units, and
- * the services that they require but that keep running on every node ("shared").
- */
-json_t *unit_resolve(const json_t *names);
+/* Finds the units that do the work for the array `names`. Each follows those that it requires. */
+struct resolution unit_resolve(const json_t *names);
 
 /*
  * Runs a command as `user` (NULL: root), and returns whether it has succeeded. *ret_output, which
@@ -90,8 +89,8 @@ bool application_run(const json_t *command, const char *user, uint64_t timeout_u
 
 /* `patterns` has shell wildcards, and ends with NULL. */
 bool application_matches_any(const char *path, const char *const *patterns);
-/* Returns whether the profile's list `key` matches the path. `profile` may be NULL. */
-bool profile_lists_path(const json_t *profile, const char *key, const char *path);
+/* Likewise for an array of patterns, which may be NULL. */
+bool application_is_listed(const char *path, const json_t *patterns);
 /* The file system hierarchy standard says that such a file holds no data. */
 bool application_is_log_or_runtime_file(const char *path);
 /* The file describes the node itself, as the records of the package manager do. */
@@ -103,20 +102,9 @@ bool application_is_common_directory(const char *path);
 
 /* ---- data.c ---- */
 
-/* Arrays of directories, which the caller owns. */
-struct application_data {
-	json_t *found;	   /* The unit keeps data there. */
-	json_t *used;	   /* It has files there, which were not taken for data. */
-	json_t *writable;  /* further directories that one of its accounts can write */
-	bool runs_as_root; /* One of its processes does, or will. */
-};
-
-/*
- * Looks for the unit's data on this node, except in the "mount_points" and "local_directories" of
- * the input. With "keep_links", it resolves no links. `profile` may be NULL.
- */
-struct application_data application_find_data(const char *unit, const json_t *profile,
-					      const json_t *input);
+/* Looks for the unit's data on this node. Leaves `restart_policy` empty. */
+struct data_report application_find_data(const char *unit, const struct profile *profile,
+					 const struct data_request *request);
 
 bool application_is_mount_point(const char *path);
 /* Ends the name of a directory whose data were moved to a volume. */
@@ -127,35 +115,34 @@ json_t *migrate_run_step(const char *unit, const char *step, const json_t *input
 /* ---- disk.c ---- */
 
 /*
- * Returns a sample of the "files" that a disk on `mount_point`, which may be "", hides or would
- * hide on this node. The keys of "accounts", such as "user redis" and "group redis", name the
- * unit's account and the owners of the files there and in the "paths" of `input`.
+ * Surveys what a disk on `mount_point`, which may be "", hides or would hide on this node. The
+ * accounts also include the owners of the files in the array `paths`.
  */
-json_t *application_survey_files(const char *unit, const char *mount_point, const json_t *input);
-/* Returns the numeric "ids" of those "accounts" of `input` that exist on this node. */
-json_t *application_resolve_accounts(const json_t *input);
+struct file_survey application_survey_files(const char *unit, const char *mount_point,
+					    const json_t *paths);
+/* Returns an object with the number of each of those `accounts` that exist on this node. */
+json_t *application_resolve_accounts(const json_t *accounts);
 /*
- * Returns whether any of the "files" of `input` is "found" on its "device". Unless a file system is
- * mounted on `mount_point`, the device is mounted read-only, and only for this process.
+ * Returns whether the device has any of the `files`. Unless a file system is mounted on
+ * `mount_point`, the device is mounted read-only, and only for this process.
  */
-json_t *application_search_disk(const char *mount_point, const json_t *input);
+bool application_search_disk(const char *mount_point, const char *device, const json_t *files);
 
 /* ---- container.c ---- */
 
 /* Returns whether the unit's ExecStart= itself starts containers with Docker, Podman or Compose. */
 bool container_is_engine_unit(const char *unit);
 /*
- * Returns the containers of the unit or of its Compose project that exist on this node, also if the
- * unit is inactive. Each has a "name", "status", "pid", "exit_code", "restart" policy, and the
- * engine's "mounts" and "ports". Returns NULL if the engine does not answer within 20 s. A Docker
+ * Stores the containers of the unit or of its Compose project that exist on this node, also if the
+ * unit is inactive. Returns false, with none, if the engine does not answer within 20 s. A Docker
  * daemon that is stopped is not started, and counts as having no containers.
  */
-json_t *container_list(const char *unit);
+bool container_find_all(const char *unit, struct container_list *ret);
 enum containers_state { CONTAINERS_UNKNOWN, CONTAINERS_STOPPED, CONTAINERS_RUNNING };
-/* Returns whether any container of container_list() has a process, if the engine answers. */
+/* Returns whether any of those containers has a process, if the engine answers. */
 enum containers_state container_get_state(const char *unit);
-/* Returns a phrase that names a restart policy of the unit's command or containers, or NULL. */
-json_t *container_find_restart_policy(const char *unit);
+/* Returns a phrase that names a restart policy of the unit's command or containers, or "". */
+const char *container_find_restart_policy(const char *unit);
 /* Returns whether the running unit can stay active after one of its containers has died. */
 bool container_needs_monitor(const char *unit);
 
@@ -172,22 +159,9 @@ json_t *application_settle(const char *unit);
 /* Returns whether a process of the unit listens on a TCP or UDP port. */
 bool application_is_listening(const char *unit);
 
-/*
- * Looks for a health check that the unit passes now. `input` has the floating "address", and
- * optionally the "check" to use, with the keys of a profile's, or "no_trial". Returns these fields:
- *
- *   listeners  the unit's listening sockets, as text
- *   reachable  one of them serves the floating IP
- *   check      the keys of a monitor that has passed; absent if there is none
- *   alive      the keys of a monitor for the unit's containers, if they need one
- *   error      why the expected check has not passed, or ""
- *   fatal      that error shows that clients get no answer either
- *   misaddressed  that error is an answer from another address than the floating IP
- *   busy       the unit was using the processor
- *   at_us      the boot time at which the step began
- */
-json_t *application_find_check(const char *unit, const json_t *profile, const json_t *input);
-/* Returns the unit's listening sockets, as [{"address", "port", "udp"}]. */
-json_t *application_list_listeners(const char *unit);
+/* Looks for a health check that the unit passes now. */
+struct check_report application_find_check(const char *unit, const struct profile *profile,
+					   const struct check_request *request);
+struct listening_socket_list application_list_listeners(const char *unit);
 
 #endif

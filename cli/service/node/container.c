@@ -32,7 +32,7 @@ static void free_call(struct engine_call *call)
 
 static const char *get_word(const struct engine_call *call, size_t i)
 {
-	return json_string_value(json_array_get(call->words, i)) ?: "";
+	return strings_get(call->words, i);
 }
 
 static bool has_word(const struct engine_call *call, const char *word)
@@ -100,9 +100,9 @@ static bool is_project_directory(const char *unit, const struct engine_call *cal
 }
 
 static bool belongs_to_unit(const char *unit, const struct engine_call *call,
-			    const json_t *container)
+			    const struct container *container)
 {
-	const json_t *labels = field_get_object(container, "labels");
+	const json_t *labels = container->labels;
 	const char *project = call->compose ? get_option(call, "--project-name", "-p") : NULL;
 
 	if (field_equals(labels, "PODMAN_SYSTEMD_UNIT", unit))
@@ -116,9 +116,8 @@ static bool belongs_to_unit(const char *unit, const struct engine_call *call,
 		return is_project_directory(unit, call,
 					    field_get_string(labels, PROJECT_LABEL ".working_dir"));
 	if (get_option(call, "--name", NULL))
-		return field_equals(container, "name", get_option(call, "--name", NULL));
-	return has_word(call,
-			field_get_string(container, has_word(call, "run") ? "image" : "name"));
+		return strcmp(container->name, get_option(call, "--name", NULL)) == 0;
+	return has_word(call, has_word(call, "run") ? container->image : container->name);
 }
 
 bool container_is_engine_unit(const char *unit)
@@ -138,38 +137,41 @@ static bool is_engine_stopped(const struct engine_call *call)
 }
 
 /*
- * Returns NULL if the engine has not answered. This runs the installed client, and never the one in
- * the unit's command line, which may be meant to run as another account.
+ * Returns false if the engine has not answered. This runs the installed client, and never the one
+ * in the unit's command line, which may be meant to run as another account.
  */
-static json_t *ask_engine(const char *unit, const struct engine_call *call, uint64_t timeout_us)
+static bool ask_engine(const char *unit, const struct engine_call *call, uint64_t timeout_us,
+		       struct container_list *ret)
 {
 	json_auto_t *command =
 		json_pack("[s, s, s, s]", "/bin/sh", "-c", INSPECT_ALL, call->engine);
-	json_auto_t *containers = check_alloc(json_array());
 	_cleanup_free_ char *output = NULL;
 	const char *user = unit_get_string(unit, SERVICE_INTERFACE, "User"), *line;
 
 	if (!application_run(command, *user ? user : NULL, timeout_us, false, &output))
-		return NULL;
+		return false;
 	for (char *rest = output; (line = strsep(&rest, "\n"));) {
-		json_auto_t *container = json_loads(line, 0, NULL);
-		const char *name = field_get_string(container, "name");
+		json_t *values = json_loads(line, 0, NULL);
+		struct container container;
 
-		if (*name == '/')
-			(void)json_object_set_new(container, "name", json_string(name + 1));
-		if (container && belongs_to_unit(unit, call, container))
-			(void)json_array_append(containers, container);
+		if (!values)
+			continue;
+		container = message_decode(container, message_keep(values));
+		container.name += *container.name == '/';
+		if (belongs_to_unit(unit, call, &container))
+			list_append(*ret, container);
 	}
-	return json_incref(containers);
+	return true;
 }
 
-json_t *container_list(const char *unit)
+bool container_find_all(const char *unit, struct container_list *ret)
 {
 	_cleanup_(free_call) struct engine_call call = find_call(unit);
 
+	*ret = (struct container_list){0};
 	if (!call.engine || is_engine_stopped(&call))
-		return check_alloc(json_array());
-	return ask_engine(unit, &call, ENGINE_TIMEOUT_US);
+		return true;
+	return ask_engine(unit, &call, ENGINE_TIMEOUT_US, ret);
 }
 
 /* ---- restart policies ---- */
@@ -180,24 +182,20 @@ static bool restarts(const char *policy)
 	       strcmp(policy, "never") != 0;
 }
 
-json_t *container_find_restart_policy(const char *unit)
+const char *container_find_restart_policy(const char *unit)
 {
 	_cleanup_(free_call) struct engine_call call = find_call(unit);
 	const char *option = call.engine ? get_option(&call, "--restart", NULL) : NULL;
-	json_auto_t *containers = NULL;
-	json_t *container;
-	size_t i;
+	struct container_list containers;
 
 	if (restarts(option))
-		return json_sprintf("its command has the restart policy %s", option);
-	containers = container_list(unit);
-	json_array_foreach (containers, i, container) {
-		if (restarts(field_get_string(container, "restart")))
-			return json_sprintf("its container %s has the restart policy %s",
-					    field_get_string(container, "name"),
-					    field_get_string(container, "restart"));
-	}
-	return NULL;
+		return message_format("its command has the restart policy %s", option);
+	(void)container_find_all(unit, &containers);
+	each_item (container, containers)
+		if (restarts(container->restart))
+			return message_format("its container %s has the restart policy %s",
+					      container->name, container->restart);
+	return "";
 }
 
 /* ---- the monitor ---- */
@@ -233,12 +231,12 @@ static json_t *make_guest_key(const char *unit, const struct engine_call *call)
 
 enum containers_state container_get_state(const char *unit)
 {
-	json_auto_t *containers = container_list(unit);
+	struct container_list containers;
 
-	if (!containers)
+	if (!container_find_all(unit, &containers))
 		return CONTAINERS_UNKNOWN;
-	for (size_t i = 0; i < json_array_size(containers); i++)
-		if (field_get_int(json_array_get(containers, i), "pid") > 0)
+	each_item (container, containers)
+		if (container->pid > 0)
 			return CONTAINERS_RUNNING;
 	return CONTAINERS_STOPPED;
 }
@@ -262,24 +260,18 @@ static int check_without_engine(const char *unit, const struct engine_call *call
 int container_check_main(int argc, char **argv)
 {
 	_cleanup_(free_call) struct engine_call call = find_call(argc == 2 ? argv[1] : "");
-	json_auto_t *containers = NULL;
+	struct container_list containers = {0};
 	bool any_runs = false;
-	json_t *container;
-	size_t i;
 
-	if (call.engine && !is_engine_stopped(&call))
-		containers = ask_engine(argv[1], &call, CHECK_TIMEOUT_US);
-	if (call.engine && !containers)
+	if (call.engine && (is_engine_stopped(&call) ||
+			    !ask_engine(argv[1], &call, CHECK_TIMEOUT_US, &containers)))
 		return check_without_engine(argv[1], &call);
-	json_array_foreach (containers, i, container) {
-		if (field_equals(container, "status", "running")) {
+	each_item (container, containers) {
+		if (strcmp(container->status, "running") == 0) {
 			any_runs = true;
-		} else if (!field_equals(container, "status", "exited") ||
-			   field_get_int(container, "exit_code")) {
-			printf("container %s does not run (%s, exit code %d)\n",
-			       field_get_string(container, "name"),
-			       field_get_string(container, "status"),
-			       (int)field_get_int(container, "exit_code"));
+		} else if (strcmp(container->status, "exited") != 0 || container->exit_code) {
+			printf("container %s does not run (%s, exit code %d)\n", container->name,
+			       container->status, (int)container->exit_code);
 			return EXIT_FAILURE;
 		}
 	}

@@ -35,7 +35,7 @@
 	"rpm -qlf \"$1\""
 
 struct search {
-	const json_t *profile;
+	const struct profile *profile;
 	const json_t *exempt; /* the group's mount points, and the directories accepted as local */
 	json_t *found;
 	uid_t uids[UIDS_MAX]; /* of the service's accounts, except root and nobody */
@@ -59,8 +59,8 @@ static bool may_be_data(const struct search *s, const char *path)
 		return false;
 	if (application_is_log_or_runtime_file(path) || application_looks_disposable(path))
 		return false;
-	return !profile_lists_path(s->profile, "not_data", path) &&
-	       !profile_lists_path(s->profile, "caches", path);
+	return !application_is_listed(path, s->profile->not_data) &&
+	       !application_is_listed(path, s->profile->caches);
 }
 
 /* `file` is on a disk of the group, on a file system that all nodes share, or only in memory. */
@@ -69,7 +69,7 @@ static bool cannot_stay_behind(const struct search *s, const char *file)
 	static const unsigned long types[] = {NFS_SUPER_MAGIC,	 CIFS_SUPER_MAGIC, SMB2_SUPER_MAGIC,
 					      CEPH_SUPER_MAGIC,	 GFS2_MAGIC,	   TMPFS_MAGIC,
 					      OCFS2_SUPER_MAGIC, RAMFS_MAGIC};
-	const json_t *point;
+	const char *point;
 	struct statx st, disk;
 	struct statfs fs;
 
@@ -78,8 +78,8 @@ static bool cannot_stay_behind(const struct search *s, const char *file)
 	for (size_t i = 0; i < sizeof types / sizeof *types; i++)
 		if ((uint32_t)fs.f_type == types[i])
 			return true;
-	for (size_t i = 0; (point = json_array_get(s->exempt, i)); i++)
-		if (statx(AT_FDCWD, json_string_value(point), 0, 0, &disk) == 0 &&
+	each_string (point, s->exempt)
+		if (statx(AT_FDCWD, point, 0, 0, &disk) == 0 &&
 		    disk.stx_attributes & STATX_ATTR_MOUNT_ROOT &&
 		    disk.stx_dev_major == st.stx_dev_major &&
 		    disk.stx_dev_minor == st.stx_dev_minor)
@@ -92,11 +92,11 @@ enum relation { APART, ON_DISK, ABOVE_DISK };
 static enum relation relate_to_disks(const struct search *s, const char *path)
 {
 	enum relation relation = APART;
-	const json_t *point;
+	const char *point;
 
-	for (size_t i = 0; (point = json_array_get(s->exempt, i)); i++) {
-		_cleanup_free_ char *real = realpath(json_string_value(point), NULL);
-		const char *disk = real ?: json_string_value(point);
+	each_string (point, s->exempt) {
+		_cleanup_free_ char *real = realpath(point, NULL);
+		const char *disk = real ?: point;
 
 		if (config_path_is_within(path, disk))
 			return ON_DISK;
@@ -110,7 +110,7 @@ static enum relation relate_to_disks(const struct search *s, const char *path)
 static void record_finding(struct search *s, const char *path)
 {
 	for (size_t i = json_array_size(s->found); i-- > 0;) {
-		const char *other = json_string_value(json_array_get(s->found, i));
+		const char *other = strings_get(s->found, i);
 
 		if (config_path_is_within(path, other))
 			return;
@@ -118,7 +118,7 @@ static void record_finding(struct search *s, const char *path)
 			(void)json_array_remove(s->found, i);
 	}
 	if (json_array_size(s->found) < FINDINGS_MAX)
-		(void)json_array_append_new(s->found, status_string_to_json(path));
+		strings_append(s->found, path);
 }
 
 /* A server usually creates further files beside one of its own, so their directory counts. */
@@ -177,12 +177,12 @@ static void add_paths(struct search *s, const char *pattern, /* NOLINT(misc-no-r
 
 static void add_from_profile(struct search *s)
 {
-	const json_t *command = field_get_array(s->profile, "data_command"), *path;
+	const json_t *command = s->profile->data_command;
 	_cleanup_free_ char *output = NULL;
-	const char *line;
+	const char *path, *line;
 
-	field_each (path, s->profile, "data")
-		add_paths(s, json_string_value(path), CERTAIN);
+	each_string (path, s->profile->data)
+		add_paths(s, path, CERTAIN);
 	if (!json_array_size(command))
 		return;
 	/* The command reads the service's configuration, which other accounts may control. */
@@ -255,10 +255,10 @@ static bool is_group_of_service(const struct search *s, gid_t gid)
 static bool is_accounted_for(const struct search *s, const char *path)
 {
 	for (size_t i = 0; i < json_array_size(s->found); i++)
-		if (config_path_is_within(path, json_string_value(json_array_get(s->found, i))))
+		if (config_path_is_within(path, strings_get(s->found, i)))
 			return true;
 	return application_is_log_or_runtime_file(path) || strstr(path, ORIGINAL_SUFFIX) ||
-	       profile_lists_path(s->profile, "caches", path) ||
+	       application_is_listed(path, s->profile->caches) ||
 	       relate_to_disks(s, path) == ON_DISK || cannot_stay_behind(s, path);
 }
 
@@ -281,7 +281,7 @@ static bool has_files_of_service(const struct search *s, char *directory)
 }
 
 /* Goes by owners and modes, and follows no link. */
-static void list_writable_directories(const struct search *s, struct application_data *ret)
+static void list_writable_directories(const struct search *s, struct data_report *ret)
 {
 	char *roots[] = {(char[]){"/var"},
 			 (char[]){"/srv"},
@@ -294,8 +294,8 @@ static void list_writable_directories(const struct search *s, struct application
 		s->n_uids ? fts_open(roots, FTS_PHYSICAL | FTS_NOCHDIR | FTS_NOSTAT, NULL) : NULL;
 	FTSENT *entry;
 
-	ret->writable = check_alloc(json_array());
-	ret->used = check_alloc(json_array());
+	ret->writable = message_keep(json_array());
+	ret->used = message_keep(json_array());
 	for (size_t n = 0; walk && n < SURVEY_ENTRIES_MAX && (entry = fts_read(walk)); n++) {
 		const char *path = entry->fts_path;
 		struct stat st;
@@ -312,7 +312,7 @@ static void list_writable_directories(const struct search *s, struct application
 										: ret->writable;
 
 			if (json_array_size(list) < FINDINGS_MAX)
-				(void)json_array_append_new(list, status_string_to_json(path));
+				strings_append(list, path);
 			(void)fts_set(walk, entry, FTS_SKIP);
 		}
 	}
@@ -360,12 +360,9 @@ static void add_from_setting(struct search *s, const char *unit, const char *set
 {
 	json_auto_t *list = unit_get_list(unit, SERVICE_INTERFACE, setting);
 	char path[PATH_MAX];
-	json_t *entry;
-	size_t i;
+	const char *text;
 
-	json_array_foreach (list, i, entry) {
-		const char *text = json_string_value(entry);
-
+	each_string (text, list) {
 		(void)snprintf(path, sizeof path, "%s%s", prefix, text + strspn(text, "-+"));
 		/* systemd creates a state directory at the first start. */
 		if (*prefix && access(path, F_OK) < 0 && may_be_data(s, path) &&
@@ -416,63 +413,56 @@ static void add_from_package(struct search *s, const char *unit)
 
 /* ---- containers ---- */
 
-static void add_from_mount(struct search *s, const json_t *mount)
+static void add_from_mount(struct search *s, const struct container_mount *mount)
 {
-	const char *source = field_get_string(mount, "Source");
-	const char *name = field_get_string(mount, "Name");
-	char text[PATH_MAX];
 	struct stat st;
 
-	(void)snprintf(text, sizeof text, "the anonymous volume on %s (give it a name first)",
-		       field_get_string(mount, "Destination"));
-	if (!field_get_bool(mount, "RW"))
+	if (!mount->writable)
 		return;
-	if (strspn(name, "0123456789abcdef") == ANONYMOUS_NAME_LENGTH)
-		record_finding(s, text);
-	else if (stat(source, &st) == 0 && (S_ISDIR(st.st_mode) || S_ISREG(st.st_mode)))
-		add_path(s, source, field_equals(mount, "Type", "volume") ? CERTAIN : GUESSED);
+	if (strspn(mount->name, "0123456789abcdef") == ANONYMOUS_NAME_LENGTH)
+		record_finding(s,
+			       message_format("the anonymous volume on %s (give it a name first)",
+					      mount->destination));
+	else if (stat(mount->source, &st) == 0 && (S_ISDIR(st.st_mode) || S_ISREG(st.st_mode)))
+		add_path(s, mount->source, strcmp(mount->type, "volume") == 0 ? CERTAIN : GUESSED);
 }
 
 static void add_from_containers(struct search *s, const char *unit)
 {
-	json_auto_t *containers = container_list(unit);
-	const json_t *mount;
-	json_t *container;
-	size_t i;
+	struct container_list containers;
 
-	if (!containers)
+	if (!container_find_all(unit, &containers))
 		record_finding(s, "any volumes (the container engine has not answered)");
-	json_array_foreach (containers, i, container) {
-		field_each (mount, container, "mounts")
+	each_item (container, containers)
+		each_item (mount, container->mounts)
 			add_from_mount(s, mount);
-	}
 }
 
-struct application_data application_find_data(const char *unit, const json_t *profile,
-					      const json_t *input)
+struct data_report application_find_data(const char *unit, const struct profile *profile,
+					 const struct data_request *request)
 {
 	json_auto_t *exempt = check_alloc(json_array()), *pids = unit_list_processes(unit);
 	struct search s = {.profile = profile,
 			   .exempt = exempt,
-			   .found = check_alloc(json_array()),
-			   .keeps_links = field_get_bool(input, "keep_links")};
-	struct application_data data;
+			   .found = message_keep(json_array()),
+			   .keeps_links = request->keep_links};
+	struct data_report report = {.data = s.found, .restart_policy = ""};
 
-	(void)json_array_extend(exempt, json_object_get(input, "mount_points"));
-	(void)json_array_extend(exempt, json_object_get(input, "local_directories"));
+	strings_add_all(exempt, request->mount_points);
+	strings_add_all(exempt, request->local_directories);
 	add_from_profile(&s);
 	/* The open files of such a unit are the engine's own, or have paths inside a container. */
 	if (container_is_engine_unit(unit)) {
 		add_from_containers(&s, unit);
 	} else {
 		add_from_unit(&s, unit);
-		if (!profile)
+		if (!profile->present)
 			add_from_package(&s, unit);
 		for (size_t i = 0; i < json_array_size(pids); i++)
 			add_from_process(&s, (pid_t)json_integer_value(json_array_get(pids, i)));
 		add_from_accounts(&s);
 	}
-	data = (struct application_data){.found = s.found, .runs_as_root = s.runs_as_root};
-	list_writable_directories(&s, &data);
-	return data;
+	report.runs_as_root = s.runs_as_root;
+	list_writable_directories(&s, &report);
+	return report;
 }

@@ -61,8 +61,7 @@ static void survey_directory(struct survey *s, const char *directory)
 		if (e->fts_info == FTS_F && e->fts_level > 0 &&
 		    json_array_size(s->files) < SAMPLE_MAX &&
 		    (!json_array_size(s->files) || e->fts_pathlen < SAMPLE_NAME_MAX))
-			(void)json_array_append_new(
-				s->files, status_string_to_json(e->fts_path + strlen(top) + 1));
+			strings_append(s->files, e->fts_path + strlen(top) + 1);
 	}
 	if (tree)
 		(void)fts_close(tree);
@@ -74,14 +73,15 @@ static void make_mounts_private(void)
 		step_fail("cannot create a mount namespace: %s", strerror(errno));
 }
 
-json_t *application_survey_files(const char *unit, const char *mount_point, const json_t *input)
+struct file_survey application_survey_files(const char *unit, const char *mount_point,
+					    const json_t *paths)
 {
-	json_auto_t *files = json_array(), *accounts = json_object();
+	json_t *files = message_keep(json_array()), *accounts = message_keep(json_object());
 	struct survey s = {NULL, accounts};
-	const json_t *path;
+	const char *path;
 
-	field_each (path, input, "paths")
-		survey_directory(&s, json_string_value(path) ?: "");
+	each_string (path, paths)
+		survey_directory(&s, path);
 	s.files = files;
 	if (application_is_mount_point(mount_point)) {
 		survey_directory(&(struct survey){NULL, accounts}, mount_point);
@@ -95,16 +95,15 @@ json_t *application_survey_files(const char *unit, const char *mount_point, cons
 		(void)json_object_clear(accounts);
 	add_account(&s, "user", unit_get_string(unit, SERVICE_INTERFACE, "User"));
 	add_account(&s, "group", unit_get_string(unit, SERVICE_INTERFACE, "Group"));
-	return json_pack("{s:O, s:O}", "files", files, "accounts", accounts);
+	return (struct file_survey){.files = files, .accounts = accounts};
 }
 
-json_t *application_resolve_accounts(const json_t *input)
+json_t *application_resolve_accounts(const json_t *accounts)
 {
 	json_t *ids = check_alloc(json_object());
-	const json_t *account;
+	const char *key;
 
-	field_each (account, input, "accounts") {
-		const char *key = json_string_value(account) ?: "";
+	each_string (key, accounts) {
 		const struct passwd *user = strncmp(key, "user ", 5) ? NULL : getpwnam(key + 5);
 		const struct group *group = strncmp(key, "group ", 6) ? NULL : getgrnam(key + 6);
 
@@ -112,7 +111,7 @@ json_t *application_resolve_accounts(const json_t *input)
 			(void)json_object_set_new(
 				ids, key, json_integer(user ? user->pw_uid : group->gr_gid));
 	}
-	return json_pack("{s:o}", "ids", ids);
+	return ids;
 }
 
 /* Without the replay of its journal, the mount writes nothing, even if the disk is in use. */
@@ -130,22 +129,21 @@ const char *application_mount_for_reading(const char *device)
 	return VIEW;
 }
 
-json_t *application_search_disk(const char *mount_point, const json_t *input)
+bool application_search_disk(const char *mount_point, const char *device, const json_t *files)
 {
 	bool mounted = application_is_mount_point(mount_point), found = false;
-	const json_t *file;
+	const char *file;
 	int top;
 
 	if (!mounted)
-		(void)application_mount_for_reading(field_get_string(input, "device"));
+		(void)application_mount_for_reading(device);
 	top = open(mounted ? mount_point : VIEW, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	field_each (file, input, "files")
-		found |= faccessat(top, json_string_value(file) ?: "", F_OK, AT_SYMLINK_NOFOLLOW) ==
-			 0;
+	each_string (file, files)
+		found |= faccessat(top, file, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
 	if (top >= 0)
 		(void)close(top);
 	/* The end of the namespace would release the device only later. */
 	if (!mounted)
 		(void)umount2(VIEW, 0);
-	return json_pack("{s:b}", "found", found);
+	return found;
 }

@@ -24,11 +24,11 @@ static bool is_placeholder(const struct file *file)
 static bool has_tls_port(const char *unit)
 {
 	static const int ports[] = {443, 465, 636, 853, 990, 993, 995, 5061, 5671, 8443, 8883};
-	json_auto_t *listeners = application_list_listeners(unit);
+	const struct listening_socket_list listeners = application_list_listeners(unit);
 
-	for (size_t i = 0; i < json_array_size(listeners); i++)
+	each_item (listener, listeners)
 		for (size_t k = 0; k < sizeof ports / sizeof *ports; k++)
-			if (field_get_int(json_array_get(listeners, i), "port") == ports[k])
+			if (listener->port == ports[k])
 				return true;
 	return false;
 }

@@ -19,8 +19,6 @@
 /* systemd ignores the keys that begin with "X-". */
 #define RECORD_PREFIX "X-Holdfast-"
 
-static const char *const record_keys[] = {"directory", "device", "mount_point", "source"};
-
 /* No volume has a plus sign in its name, which was the ID of a guard in earlier versions. */
 static const char *make_id(const char *directory, char ret[static GUARD_ID_SIZE])
 {
@@ -55,9 +53,16 @@ static void reload_units(void)
 	migrate_run_or_fail(json_pack("[s, s]", "/bin/systemctl", "daemon-reload"));
 }
 
+static void print_record(const char *key, const char *value, FILE *out)
+{
+	if (strpbrk(value, "\r\n"))
+		step_fail("invalid %s", key);
+	(void)fprintf(out, RECORD_PREFIX "%s=%s\n", key, value);
+}
+
 static json_t *add_guard(const char *unit, const json_t *input)
 {
-	const char *directory = field_get_string(input, "directory");
+	const struct guard guard = message_decode(guard, input);
 	char id[GUARD_ID_SIZE], path[PATH_MAX], parent[PATH_MAX];
 	_cleanup_free_ char *text = NULL;
 	size_t size;
@@ -66,18 +71,15 @@ static json_t *add_guard(const char *unit, const json_t *input)
 
 	(void)fputs("# Written by Holdfast. The data of this unit have moved to another device.\n",
 		    out);
-	print_condition(directory, out);
-	for (size_t i = 0; i < sizeof record_keys / sizeof *record_keys; i++) {
-		const char *value = field_get_string(input, record_keys[i]);
-
-		if (strpbrk(value, "\r\n"))
-			step_fail("invalid %s", record_keys[i]);
-		(void)fprintf(out, RECORD_PREFIX "%s=%s\n", record_keys[i], value);
-	}
-	if (field_get_bool(input, "complete"))
-		(void)fputs(RECORD_PREFIX "complete=yes\n", out);
+	print_condition(guard.directory, out);
+	print_record("directory", guard.directory, out);
+	print_record("device", guard.device, out);
+	print_record("mount_point", guard.mount_point, out);
+	print_record("source", guard.source, out);
+	if (guard.complete)
+		print_record("complete", "yes", out);
 	(void)check_alloc(fclose(out) == 0 ? text : NULL);
-	make_path(unit, make_id(directory, id), "conf", path);
+	make_path(unit, make_id(guard.directory, id), "conf", path);
 	(void)snprintf(parent, sizeof parent, UNITS "/%.255s.d", unit);
 	(void)mkdir(parent, 0755);
 	r = file_write_atomic(path, text, size, NULL);
@@ -87,52 +89,61 @@ static json_t *add_guard(const char *unit, const json_t *input)
 	return json_object();
 }
 
-/* Returns the guard's "path", the keys of its record, and "complete" only if it is. */
-static json_t *read_guard(const char *path)
+/* Returns "" if the text has no such record. */
+static const char *find_record(const char *text, const char *key)
 {
-	json_t *guard = json_pack("{s:o}", "path", status_string_to_json(path));
+	const char *prefix = message_format("\n" RECORD_PREFIX "%s=", key);
+	const char *value = strstr(text, prefix);
+
+	if (!value)
+		return "";
+	value += strlen(prefix);
+	return message_format("%.*s", (int)strcspn(value, "\n"), value);
+}
+
+/* `path` is one of make_path(). */
+static struct guard read_guard(const char *path)
+{
+	const char *unit = path + strlen(UNITS "/");
 	_cleanup_free_ char *text = NULL;
 	size_t n;
 	int r = file_load(path, GUARD_SIZE_MAX, &text, &n, NULL);
 
 	if (r < 0)
 		step_fail("cannot read %s: %s", path, strerror(-r));
-	for (char *rest = text, *value; (value = strsep(&rest, "\n"));) {
-		const char *key = strsep(&value, "=");
-
-		if (value && strncmp(key, RECORD_PREFIX, strlen(RECORD_PREFIX)) == 0)
-			(void)json_object_set_new(guard, key + strlen(RECORD_PREFIX),
-						  json_string(value));
-	}
-	return guard;
+	return (struct guard){
+		.directory = find_record(text, "directory"),
+		.device = find_record(text, "device"),
+		.mount_point = find_record(text, "mount_point"),
+		.source = find_record(text, "source"),
+		.complete = *find_record(text, "complete") != '\0',
+		.unit = message_format("%.*s", (int)(strcspn(unit, "/") - strlen(".d")), unit),
+		.path = message_keep_text(path),
+	};
 }
 
-static json_t *list_guards(const char *unit)
+/* Returns the guards of all units whose ID matches the pattern. */
+static struct guard_list list_guards(const char *id)
 {
 	_cleanup_(globfree) glob_t found = {0};
-	json_t *guards = json_array();
+	struct guard_list guards = {0};
 	char pattern[PATH_MAX];
 
-	make_path(unit, "data+*", "conf", pattern);
-	(void)glob(pattern, GLOB_NOESCAPE, NULL, &found);
+	make_path("*", id, "conf", pattern);
+	(void)glob(pattern, 0, NULL, &found);
 	for (size_t i = 0; i < found.gl_pathc; i++)
-		(void)json_array_append_new(guards, read_guard(found.gl_pathv[i]));
-	return json_pack("{s:o}", "guards", guards);
+		list_append(guards, read_guard(found.gl_pathv[i]));
+	return guards;
 }
 
 bool guard_is_complete(const char *directory, const char *device)
 {
-	_cleanup_(globfree) glob_t found = {0};
-	char id[GUARD_ID_SIZE], pattern[PATH_MAX];
+	char id[GUARD_ID_SIZE];
+	const struct guard_list guards = list_guards(make_id(directory, id));
 
-	make_path("*", make_id(directory, id), "conf", pattern);
-	(void)glob(pattern, 0, NULL, &found);
-	for (size_t i = 0; i < found.gl_pathc; i++) {
-		json_auto_t *guard = read_guard(found.gl_pathv[i]);
-
-		if (json_object_get(guard, "complete") && field_equals(guard, "device", device))
+	each_item (guard, guards)
+		if (guard->complete && strcmp(guard->device, device) == 0)
 			return true;
-	}
 	return false;
 }
 
@@ -152,8 +163,8 @@ static json_t *find_volume_guard(const char *unit, const char *volume, const cha
 	make_path(unit, volume, "conf", path);
 	make_path(unit, volume, "unfinished", marker);
 	found = file_load(path, GUARD_SIZE_MAX, &text, &n, NULL) >= 0 && strstr(text, condition);
-	return json_pack("{s:b, s:s, s:s*}", "found", found, "path", path, "unfinished",
-			 access(marker, F_OK) == 0 ? marker : NULL);
+	return message_json(volume_guard, .found = found, .path = path,
+			    .unfinished = access(marker, F_OK) == 0 ? marker : NULL);
 }
 
 /* A complete guard stays, because the original may lack writes. */
@@ -165,9 +176,7 @@ static void remove_guards(const char *id)
 	make_path("*", id, "{conf,unfinished}", pattern);
 	(void)glob(pattern, GLOB_BRACE, NULL, &found);
 	for (size_t i = 0; i < found.gl_pathc; i++) {
-		json_auto_t *guard = read_guard(found.gl_pathv[i]);
-
-		if (json_object_get(guard, "complete"))
+		if (read_guard(found.gl_pathv[i]).complete)
 			continue;
 		if (unlink(found.gl_pathv[i]) < 0)
 			step_fail("cannot delete %s: %s", found.gl_pathv[i], strerror(errno));
@@ -176,27 +185,30 @@ static void remove_guards(const char *id)
 	}
 }
 
-static json_t *undo_copy(const json_t *input)
+static json_t *undo_copy(const struct storage_request *request)
 {
 	char id[GUARD_ID_SIZE];
-	const json_t *directory;
+	const char *directory;
 
-	field_each (directory, input, "directories")
-		remove_guards(make_id(json_string_value(directory) ?: "", id));
-	if (parse_object_name(field_get_string(input, "volume")) >= 0)
-		remove_guards(field_get_string(input, "volume"));
+	each_string (directory, request->directories)
+		remove_guards(make_id(directory, id));
+	if (parse_object_name(request->volume) >= 0)
+		remove_guards(request->volume);
 	reload_units();
 	return json_object();
 }
 
 json_t *guard_run_step(const char *unit, const char *step, const json_t *input)
 {
+	const struct storage_request request = message_decode(storage_request, input);
+
 	if (strcmp(step, "add-guard") == 0)
 		return add_guard(unit, input);
 	if (strcmp(step, "list-guards") == 0)
-		return list_guards(unit);
+		return message_json(guard_report, .guards = list_guards("data+*"));
 	if (strcmp(step, "find-guard") == 0)
-		return find_volume_guard(unit, field_get_string(input, "volume"),
-					 field_get_string(input, "directory"));
-	return strcmp(step, "undo-copy") == 0 ? undo_copy(input) : NULL;
+		return find_volume_guard(unit, request.volume, request.directory);
+	if (strcmp(step, "undo-copy") == 0)
+		return undo_copy(&request);
+	return NULL;
 }

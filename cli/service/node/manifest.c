@@ -99,14 +99,10 @@ static bool is_added(const struct collection *c, const char *path)
 	return false;
 }
 
-static bool matches_key(const struct collection *c, const char *key, const char *path)
+/* An administrator's own entry outweighs a list of the profile. */
+static bool is_excluded_by(const struct collection *c, const json_t *patterns, const char *path)
 {
-	const json_t *pattern;
-
-	field_each (pattern, c->s->profile, key)
-		if (fnmatch(json_string_value(pattern), path, FNM_LEADING_DIR) == 0)
-			return !is_added(c, path);
-	return false;
+	return application_is_listed(path, patterns) && !is_added(c, path);
 }
 
 static bool is_packaged(const char *path)
@@ -130,7 +126,7 @@ static bool is_excluded(const struct collection *c, const char *path)
 	if (is_added(c, path))
 		return false;
 	return fnmatch(logs_and_caches, path, flags) == 0 || is_packaged(path) ||
-	       matches_key(c, "data", path);
+	       is_excluded_by(c, c->s->profile.data, path);
 }
 
 /* ---- references ---- */
@@ -267,7 +263,7 @@ static bool open_and_add_writers(struct collection *c, const char *path, enum or
 	bool exists = r >= 0 && fstatat(p->directory, p->name, st, AT_SYMLINK_NOFOLLOW) == 0;
 	uid_t *writer = &c->manifest->writer;
 
-	if (r == -EXDEV || matches_key(c, "not_configuration", p->path))
+	if (r == -EXDEV || is_excluded_by(c, c->s->profile.not_configuration, p->path))
 		return false;
 	if (origin > INCLUDED)
 		return exists;
@@ -389,7 +385,7 @@ static void add_packages(struct collection *c, const char *file, const char *pro
 	_cleanup_free_ char *output = NULL;
 	char *line;
 
-	(void)json_array_extend(command, json_object_get(c->s->profile, "packages"));
+	(void)json_array_extend(command, c->s->profile.packages);
 	if (!application_run(command, "nobody", COMMAND_TIMEOUT_US, false, &output))
 		step_fail("the package manager has not answered");
 	for (char *rest = output; (line = strsep(&rest, "\n"));) {
@@ -439,24 +435,24 @@ void manifest_collect(const struct standby *s, struct manifest *ret)
 		*source ? source : unit_get_string(s->unit, UNIT_INTERFACE, "FragmentPath");
 	_cleanup_free_ struct visit *queue = check_alloc(calloc(VISITS_MAX, sizeof *queue));
 	json_auto_t *command = unit_list_start_words(s->unit);
-	bool guess = !json_object_get(s->profile, "configuration");
+	bool guess = !s->profile.configuration;
 	struct collection c = {.s = s, .manifest = ret, .queue = queue};
 	char program[PATH_MAX];
-	const json_t *item;
+	const char *pattern;
 
 	*ret = (struct manifest){.packages = check_alloc(json_object())};
 	for (char **path = s->compared_paths; path && *path; path++)
 		enqueue_tree(&c, *path);
 	c.n_added = c.n_visits;
-	field_each (item, s->profile, "configuration")
-		enqueue_tree(&c, json_string_value(item));
+	each_string (pattern, s->profile.configuration)
+		enqueue_tree(&c, pattern);
 	if (guess)
 		enqueue_namesakes(&c);
 	enqueue_unit_files(&c, file);
-	find_program(json_string_value(json_array_get(command, 0)) ?: "", program);
+	find_program(strings_get(command, 0), program);
 	enqueue(&c, program, SINGLE);
 	for (size_t i = 1; i < json_array_size(command); i++)
-		enqueue_argument(&c, json_string_value(json_array_get(command, i)));
+		enqueue_argument(&c, strings_get(command, i));
 	if (container_is_engine_unit(s->unit))
 		enqueue_compose_files(&c);
 	add_packages(&c, file, program, guess);

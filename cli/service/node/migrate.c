@@ -40,38 +40,13 @@
 #define TARGET	VIEW "/target"
 #define STORAGE VIEW "/storage"
 
-/* One run of `holdfast-tool copy`. */
-struct copy {
-	const char *directory, *device;
-	const char *mount_point; /* where the cluster has mounted the device, or "" */
-	json_int_t since;	 /* for the last pass, when the first began; otherwise 0 */
-	bool format;		 /* Create the file system first. */
-	bool replace;		 /* A finished copy is from this attempt, and was never used. */
-	bool discard;		 /* Delete the copy instead of making one. */
-	char id[FINGERPRINT_SIZE];
-};
-
-static struct copy read_copy(const json_t *input)
-{
-	struct copy copy = {.directory = field_get_string(input, "directory"),
-			    .device = field_get_string(input, "device"),
-			    .mount_point = field_get_string(input, "mount_point"),
-			    .since = field_get_int(input, "since"),
-			    .format = field_get_bool(input, "format"),
-			    .replace = field_get_bool(input, "replace"),
-			    .discard = field_get_bool(input, "discard")};
-
-	fingerprint_json(input, copy.id);
-	return copy;
-}
-
 void migrate_run_or_fail(json_t *words)
 {
 	json_auto_t *command = words;
 	_cleanup_free_ char *output = NULL;
 
 	if (!application_run(command, NULL, TOOL_TIMEOUT_US, true, &output))
-		step_fail("%s has failed: %.*s", json_string_value(json_array_get(command, 0)),
+		step_fail("%s has failed: %.*s", strings_get(command, 0),
 			  (int)strcspn(output, "\n"), output);
 }
 
@@ -209,7 +184,8 @@ static bool has_private_parent(const char *directory)
 
 static json_t *inspect_directory(const char *path, bool format)
 {
-	json_int_t bytes = 0, used_bytes = 0, files = 0, changed_s = 0;
+	struct directory_contents found = {0};
+	json_int_t changed_s = 0;
 	char directory[PATH_MAX], original[PATH_MAX + sizeof ORIGINAL_SUFFIX];
 	const FTSENT *e;
 	FTS *tree;
@@ -224,26 +200,41 @@ static json_t *inspect_directory(const char *path, bool format)
 		if (e->fts_info == FTS_NS || e->fts_info == FTS_ERR || e->fts_info == FTS_DP)
 			continue;
 		/* Each file needs an inode, and mkfs.ext4 creates one for each 16 KiB. */
-		bytes += e->fts_statp->st_blocks < 32 ? 16384 : e->fts_statp->st_blocks * 512;
-		used_bytes += e->fts_statp->st_blocks * 512;
-		files += e->fts_info != FTS_D;
+		found.bytes += e->fts_statp->st_blocks < 32 ? 16384 : e->fts_statp->st_blocks * 512;
+		found.used_bytes += e->fts_statp->st_blocks * 512;
+		found.files += e->fts_info != FTS_D;
 		if (e->fts_info != FTS_D && e->fts_statp->st_mtime > changed_s)
 			changed_s = e->fts_statp->st_mtime;
 	}
 	if (tree)
 		(void)fts_close(tree);
 	(void)snprintf(original, sizeof original, "%s" ORIGINAL_SUFFIX, directory);
-	return json_pack("{s:o, s:b, s:b, s:I, s:I, s:I, s:I}", "directory",
-			 status_string_to_json(directory), "was_moved", access(original, F_OK) == 0,
-			 "has_private_parent", has_private_parent(directory), "bytes", bytes,
-			 "used_bytes", used_bytes, "files", files, "changed_wall_us",
-			 changed_s * (json_int_t)USEC_PER_SEC);
+	found.directory = directory;
+	found.was_moved = access(original, F_OK) == 0;
+	found.has_private_parent = has_private_parent(directory);
+	found.changed_wall_us = changed_s * (json_int_t)USEC_PER_SEC;
+	return message_encode(directory_contents, &found);
+}
+
+/* Appends ORIGINAL_SUFFIX, and if necessary a number. Returns 0, or -1 with errno. */
+static int rename_to_free_name(const char *directory)
+{
+	char name[PATH_MAX + 32];
+
+	(void)snprintf(name, sizeof name, "%s" ORIGINAL_SUFFIX, directory);
+	for (unsigned int i = 2;
+	     renameat2(AT_FDCWD, directory, AT_FDCWD, name, RENAME_NOREPLACE) < 0; i++) {
+		if (errno != EEXIST)
+			return -1;
+		(void)snprintf(name, sizeof name, "%s" ORIGINAL_SUFFIX "%u", directory, i);
+	}
+	return 0;
 }
 
 /* Renames the original, and leaves an empty mount point. A repetition changes nothing. */
 static json_t *set_original_aside(const char *directory)
 {
-	char name[PATH_MAX + 32] = "", label[LABEL_SIZE];
+	char label[LABEL_SIZE];
 	_cleanup_close_ int fd = -1;
 	struct stat st;
 	int r;
@@ -255,18 +246,14 @@ static json_t *set_original_aside(const char *directory)
 	}
 	label_get(directory, label);
 	r = rmdir(directory);
-	errno = EEXIST;
-	for (unsigned int i = 1; r < 0 && errno == EEXIST; i++) {
-		(void)snprintf(name, sizeof name, "%s" ORIGINAL_SUFFIX "%.0u", directory,
-			       i > 1 ? i : 0);
-		r = renameat2(AT_FDCWD, directory, AT_FDCWD, name, RENAME_NOREPLACE);
-	}
+	if (r < 0)
+		r = rename_to_free_name(directory);
 	if (r == 0 && mkdir(directory, 0700) == 0)
 		fd = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	if (fd < 0 || fchown(fd, st.st_uid, st.st_gid) < 0 || fchmod(fd, st.st_mode & 07777) < 0)
 		step_fail("cannot rename %.200s: %s", directory, strerror(errno));
 	(void)label_set(fd, label); /* The volume will cover the directory. */
-	return *name ? json_pack("{s:o}", "original", status_string_to_json(name)) : json_object();
+	return json_object();
 }
 
 /* ---- an empty disk ---- */
@@ -287,7 +274,7 @@ static json_t *use_empty_disk(const char *device, const char *group)
 	if (*group)
 		migrate_run_or_fail(json_pack("[o, s, s, s]", find_program("vgcreate", "lvm2"),
 					      "--", group, device));
-	return json_pack("{s:I, s:i}", "free_bytes", (json_int_t)bytes, "sector_bytes", sector);
+	return message_json(storage_space, .free_bytes = (json_int_t)bytes, .sector_bytes = sector);
 }
 
 /* ---- the copy, in a transient unit, because it may take hours ---- */
@@ -318,7 +305,7 @@ static json_t *end_copy(const char *device)
 /* Returns the "since" for the last pass. systemd would expand parts of a command line. */
 static json_t *begin_copy(const json_t *input)
 {
-	const struct copy copy = read_copy(input);
+	const struct copy_job copy = message_decode(copy_job, input);
 	json_int_t now_s = (json_int_t)(clock_wall_us() / USEC_PER_SEC);
 	_cleanup_free_ char *text = check_alloc(json_dumps(input, JSON_ENSURE_ASCII));
 	char unit[UNIT_NAME_SIZE], log[PATH_MAX], tool[PATH_MAX];
@@ -338,14 +325,14 @@ static json_t *begin_copy(const json_t *input)
 				      "--property=UMask=0077",
 				      json_sprintf("--property=StandardOutput=append:%s", log),
 				      json_sprintf("--setenv=COPY=%s", text), tool, "copy"));
-	return json_pack("{s:I}", "since", now_s - MTIME_SLACK_S);
+	return message_json(copy_progress, .since = now_s - MTIME_SLACK_S);
 }
 
 /* rsync ends each report of its progress with a carriage return. */
 static json_t *describe_copy(const json_t *input)
 {
-	const struct copy copy = read_copy(input);
-	char last_line[sizeof LAST_LINE + FINGERPRINT_SIZE];
+	const struct copy_job copy = message_decode(copy_job, input);
+	char id[FINGERPRINT_SIZE], last_line[sizeof LAST_LINE + FINGERPRINT_SIZE];
 	char unit[UNIT_NAME_SIZE], log[PATH_MAX], tail[LOG_TAIL_SIZE] = "", *line;
 	const char *state, *error = "";
 	_cleanup_close_ int fd = -1;
@@ -354,7 +341,8 @@ static json_t *describe_copy(const json_t *input)
 
 	name_job(copy.device, unit, log);
 	/* Another command may have replaced this copy with its own. */
-	(void)snprintf(last_line, sizeof last_line, LAST_LINE, copy.id);
+	fingerprint_json(input, id);
+	(void)snprintf(last_line, sizeof last_line, LAST_LINE, id);
 	state = unit_get_string(unit, UNIT_INTERFACE, "SubState");
 	fd = open(log, O_RDONLY | O_CLOEXEC);
 	if (fd >= 0 && lseek(fd, 1 - LOG_TAIL_SIZE, SEEK_END) < 0)
@@ -369,7 +357,7 @@ static json_t *describe_copy(const json_t *input)
 			error = line;
 	if (!done && strcmp(state, "running") != 0)
 		step_fail("the copy has failed: %s", *error ? error : "it was stopped");
-	return json_pack("{s:b, s:i}", "done", done, "percent", percent);
+	return message_json(copy_progress, .done = done, .percent = percent);
 }
 
 static void append_to_log(const char *data, size_t n, void *)
@@ -556,23 +544,23 @@ static bool is_controlled_by_root(const char *path)
 	       place_add_writers(ROOT_ONLY, &st) == ROOT_ONLY;
 }
 
-/* Returns the name of an entry at the top of a file system that is no copy of ours, or NULL. */
-static json_t *find_other_entry(const char *top)
+/* Returns the name of an entry at the top of a file system that is no copy of ours, or "". */
+static const char *find_other_entry(const char *top)
 {
 	static const char *const expected[] = {".", "..", "lost+found", COPIES_DIRECTORY};
 	DIR *directory = opendir(top);
 	const struct dirent *entry;
-	json_t *found = NULL;
+	const char *found = "";
 
 	if (!directory)
 		step_fail("cannot read the file system: %s", strerror(errno));
-	while (!found && (entry = readdir(directory))) {
+	while (!*found && (entry = readdir(directory))) {
 		bool is_expected = false;
 
 		for (size_t i = 0; i < sizeof expected / sizeof *expected; i++)
 			is_expected |= strcmp(entry->d_name, expected[i]) == 0;
 		if (!is_expected)
-			found = status_string_to_json(entry->d_name);
+			found = message_keep_text(entry->d_name);
 	}
 	(void)closedir(directory);
 	return found;
@@ -583,34 +571,33 @@ static json_t *inspect_storage(const char *device, const char *mount_point)
 {
 	char unit[UNIT_NAME_SIZE], log[PATH_MAX], top[PATH_MAX + 2];
 	struct statvfs fs = {0};
-	json_t *other_entry;
-	bool usable;
+	struct storage_state state = {0};
 
 	if (*mount_point && !path_is_mount_point(mount_point))
-		return json_pack("{s:b}", "unmounted", true);
+		return message_json(storage_state, .unmounted = true);
 	if (!*mount_point) {
 		int r = check_device_unused(device);
 
 		name_job(device, unit, log);
 		if (r == -EBUSY &&
 		    strcmp(unit_get_string(unit, UNIT_INTERFACE, "SubState"), "running") == 0)
-			return json_pack("{s:b}", "copying", true);
+			return message_json(storage_state, .copying = true);
 		if (r < 0)
 			step_fail("cannot use %.200s: %s%s", device, strerror(-r),
 				  r == -EBUSY ? ". Unmount it" : "");
 	}
 	(void)snprintf(top, sizeof top, "%s/.",
 		       *mount_point ? mount_point : application_mount_for_reading(device));
-	usable = is_controlled_by_root(top) && statvfs(top, &fs) == 0;
-	other_entry = find_other_entry(top);
+	state.usable = is_controlled_by_root(top) && statvfs(top, &fs) == 0;
+	state.other_entry = find_other_entry(top);
+	state.free_bytes = (json_int_t)fs.f_bavail * (json_int_t)fs.f_frsize;
 	/* The end of the namespace would release the device only later. */
 	if (!*mount_point)
 		(void)umount2(top, 0);
-	return json_pack("{s:b, s:o*, s:I}", "usable", usable, "other_entry", other_entry,
-			 "free_bytes", (json_int_t)fs.f_bavail * (json_int_t)fs.f_frsize);
+	return message_encode(storage_state, &state);
 }
 
-static void mount_storage(const struct copy *copy)
+static void mount_storage(const struct copy_job *copy)
 {
 	bool mounted;
 
@@ -650,7 +637,7 @@ static bool bind_safely(const char *path, const char *view, unsigned long flags)
 	       mount(NULL, view, NULL, MS_REMOUNT | MS_BIND | flags | safe, NULL) == 0;
 }
 
-static void copy_directory(const struct copy *copy, int source, const char *partial)
+static void copy_directory(const struct copy_job *copy, int source, const char *partial)
 {
 	char link[32];
 
@@ -674,7 +661,7 @@ static void delete_tree(const char *path)
 		errx(EXIT_FAILURE, "cannot delete an earlier copy");
 }
 
-static void run_copy(const struct copy *copy, int source)
+static void run_copy(const struct copy_job *copy, int source)
 {
 	char name[COPY_NAME_SIZE], partial[PATH_MAX], finished[PATH_MAX];
 
@@ -702,8 +689,9 @@ static void run_copy(const struct copy *copy, int source)
 int migrate_copy_main(int, char **)
 {
 	json_auto_t *input = json_loads(getenv("COPY") ?: "", 0, NULL);
-	const struct copy copy = read_copy(input);
+	const struct copy_job copy = message_decode(copy_job, input);
 	_cleanup_close_ int source = -1;
+	char id[FINGERPRINT_SIZE];
 
 	if (!input)
 		errx(EXIT_FAILURE, "this command is only for holdfast service add");
@@ -723,22 +711,23 @@ int migrate_copy_main(int, char **)
 	mount_storage(&copy);
 	run_copy(&copy, source);
 	unmount_storage(copy.device);
-	return printf(LAST_LINE, copy.id) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
+	fingerprint_json(input, id);
+	return printf(LAST_LINE, id) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }
 
 json_t *migrate_run_step(const char *unit, const char *step, const json_t *input)
 {
-	const char *directory = field_get_string(input, "directory");
-	const char *device = field_get_string(input, "device");
+	const struct storage_request request = message_decode(storage_request, input);
+	const char *directory = request.directory, *device = request.device;
 
 	if (strcmp(step, "inspect-directory") == 0)
-		return inspect_directory(directory, field_get_bool(input, "format"));
+		return inspect_directory(directory, request.format);
 	if (strcmp(step, "inspect-storage") == 0)
-		return inspect_storage(device, field_get_string(input, "mount_point"));
+		return inspect_storage(device, request.mount_point);
 	if (strcmp(step, "inspect-empty-disk") == 0)
 		return use_empty_disk(device, "");
 	if (strcmp(step, "use-empty-disk") == 0)
-		return use_empty_disk(device, field_get_string(input, "volume_group"));
+		return use_empty_disk(device, request.volume_group);
 	if (strcmp(step, "begin-copy") == 0)
 		return begin_copy(input);
 	if (strcmp(step, "describe-copy") == 0)

@@ -52,17 +52,15 @@ static void start_after_names(struct order *o, size_t later, const json_t *names
 
 static bool listens_on(const char *unit, const char *address)
 {
-	json_auto_t *listeners = application_list_listeners(unit);
+	const struct listening_socket_list listeners = application_list_listeners(unit);
 	struct sockaddr_storage fip, bound;
 
 	if (address_parse(address, &fip) < 0)
 		return false;
-	for (size_t i = 0; i < json_array_size(listeners); i++) {
-		const char *text = field_get_string(json_array_get(listeners, i), "address");
-
-		if (strcmp(text, "0.0.0.0") == 0 || strcmp(text, "::") == 0)
+	each_item (l, listeners) {
+		if (strcmp(l->address, "0.0.0.0") == 0 || strcmp(l->address, "::") == 0)
 			return true;
-		if (address_parse(text, &bound) >= 0 && address_equal(&bound, &fip))
+		if (address_parse(l->address, &bound) >= 0 && address_equal(&bound, &fip))
 			return true;
 	}
 	return false;
@@ -85,39 +83,35 @@ static size_t find_front(const struct order *o, const char *address)
 	return front;
 }
 
-static json_t *describe_unit(const struct order *o, const struct ordered_unit *unit)
+static struct service_unit describe_unit(const struct order *o, const struct ordered_unit *unit)
 {
-	json_t *depends = check_alloc(json_array());
+	json_t *depends = message_keep(json_array());
 
 	for (size_t i = 0; i < o->n; i++)
 		if (unit->depends & 1U << i)
-			(void)json_array_append_new(depends, json_string(o->units[i].name));
-	return json_pack("{s:s, s:o}", "unit", unit->name, "depends", depends);
+			strings_append(depends, o->units[i].name);
+	return (struct service_unit){.unit = unit->name, .depends = depends};
 }
 
 /* A unit follows more units than any unit that it follows, so that number gives a valid order. */
-static void store_order(const struct order *o, json_t *units)
+static void store_order(const struct order *o, struct service_unit *ret)
 {
-	json_auto_t *sorted = check_alloc(json_array());
-
 	for (int count = 0; count < ORDERED_MAX; count++)
 		for (size_t i = 0; i < o->n; i++)
 			if (__builtin_popcount(o->units[i].follows) == count)
-				(void)json_array_append_new(sorted, describe_unit(o, &o->units[i]));
-	(void)json_array_clear(units);
-	(void)json_array_extend(units, sorted);
+				*ret++ = describe_unit(o, &o->units[i]);
 }
 
-bool unit_order_starts(json_t *units, const char *address)
+bool unit_order_starts(struct service_unit_list *units, const char *address)
 {
-	struct order o = {.n = json_array_size(units)};
+	struct order o = {.n = units->n};
 	size_t listener, front;
 
 	if (o.n < 2 || o.n > ORDERED_MAX)
 		return false;
 	for (size_t i = 0; i < o.n; i++) {
-		o.units[i].name = field_get_string(json_array_get(units, i), "unit");
-		o.units[i].argument = field_get_int(json_array_get(units, i), "argument");
+		o.units[i].name = units->items[i].unit;
+		o.units[i].argument = units->items[i].argument;
 		o.units[i].is_timer = unit_has_suffix(o.units[i].name, ".timer");
 	}
 	for (size_t i = 0; i < o.n; i++) {
@@ -126,7 +120,7 @@ bool unit_order_starts(json_t *units, const char *address)
 		start_after_names(&o, i, after);
 	}
 	for (size_t i = 0; i < o.n; i++)
-		start_after_names(&o, i, field_get_array(json_array_get(units, i), "depends"));
+		start_after_names(&o, i, units->items[i].depends);
 	listener = find_front(&o, address);
 	front = listener < o.n ? listener : find_front(&o, NULL);
 	for (size_t i = 0; front < o.n && i < o.n; i++)
@@ -136,6 +130,6 @@ bool unit_order_starts(json_t *units, const char *address)
 		for (size_t i = 0; o.units[timer].is_timer && i < o.n; i++)
 			if (!o.units[i].is_timer)
 				start_after(&o, timer, i);
-	store_order(&o, units);
+	store_order(&o, units->items);
 	return listener < o.n;
 }

@@ -112,15 +112,19 @@ static json_t *read_entries(const struct standby *s, const json_t *input)
 
 static json_t *describe_service(const struct standby *s, const struct manifest *manifest)
 {
+	const struct listening_socket_list sockets = application_list_listeners(s->unit);
+	json_t *listeners = json_array();
 	char process[FINGERPRINT_SIZE] = "";
 	uint32_t pid = 0;
 
 	(void)sd_bus_get_property_trivial(unit_get_bus(), MANAGER_NAME, unit_get_path(s->unit),
 					  SERVICE_INTERFACE, "MainPID", NULL, 'u', &pid);
 	(void)process_get_fingerprint((pid_t)pid, process);
+	each_item (listener, sockets)
+		(void)json_array_append_new(listeners, message_encode(listening_socket, listener));
 	return check_alloc(json_pack("{s:O, s:o, s:o, s:s}", "packages", manifest->packages,
-				     "accounts", list_accounts(s), "listeners",
-				     application_list_listeners(s->unit), "process", process));
+				     "accounts", list_accounts(s), "listeners", listeners,
+				     "process", process));
 }
 
 json_t *owner_describe(const struct standby *s, const json_t *input)

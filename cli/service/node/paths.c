@@ -12,12 +12,12 @@ bool application_matches_any(const char *path, const char *const *patterns)
 	return false;
 }
 
-bool profile_lists_path(const json_t *profile, const char *key, const char *path)
+bool application_is_listed(const char *path, const json_t *patterns)
 {
-	const json_t *pattern;
+	const char *pattern;
 
-	field_each (pattern, profile, key)
-		if (fnmatch(json_string_value(pattern), path, FNM_LEADING_DIR) == 0)
+	each_string (pattern, patterns)
+		if (fnmatch(pattern, path, FNM_LEADING_DIR) == 0)
 			return true;
 	return false;
 }

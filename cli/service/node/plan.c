@@ -42,26 +42,26 @@
 enum mode { MODE_PLAIN, MODE_ISOLATE, MODE_BEST_EFFORT, MODE_CLONE };
 
 struct service {
-	const char *text; /* the active configuration, which `config` is parsed from */
-	struct config *config;
-	const char *unit, *address, *disk, *mount_point, *url; /* "" if not given */
+	struct plan_request in;
+	struct config *config;			  /* parsed from in.text */
+	struct config_mounts *mounts;		  /* of `config` */
 	unsigned int start_limit_s, stop_limit_s; /* the unit's own timeouts; 0: unknown */
-	bool read_only_shares, local_data;
-	const char *progress_timeout; /* of new monitors, or NULL */
-	const json_t *input;
-	struct config_mounts *mounts; /* of `config` */
+	const char *progress_timeout;		  /* of new monitors, or NULL */
 	char name[NAME_SIZE - sizeof UNIT_SUFFIX + 1];
-	/* The floating IP that already has `address`, or NULL. The service joins its group. */
+	/* The floating IP that already has in.address, or NULL. The service joins its group. */
 	const struct resource_config *fip;
 	char disk_name[NAME_SIZE];
-	char default_mount_point[sizeof STORAGE_MOUNT_POINTS + NAME_SIZE];
 	unsigned int last_bind; /* the highest number among the service's bind mounts, or 0 */
 	char errmsg[CONFIG_EDIT_ERRMSG_SIZE];
 };
 
-static json_t *make_error(const char *name, json_t *message)
+/* Replies with the error `name` and a message in the style of printf(), and exits. */
+#define refuse(name, ...) reply_with_error(name, message_format(__VA_ARGS__))
+
+static _Noreturn void reply_with_error(const char *name, const char *message)
 {
-	return json_pack("{s:{s:s, s:o}}", "error", "name", name, "message", message);
+	exit(step_reply(json_pack("{s:{s:s, s:o}}", "error", "name", name, "message",
+				  status_string_to_json(message))));
 }
 
 static void derive_name(struct service *s, const char *unit)
@@ -75,15 +75,17 @@ static void derive_name(struct service *s, const char *unit)
 /* Returns 0 for the main unit, and a number from 2 for each further one. */
 static size_t get_unit_number(const struct service *s, const char *unit)
 {
-	const json_t *entry;
 	size_t number = 1;
 
-	field_each (entry, s->input, "units") {
-		number += !field_equals(entry, "unit", s->unit);
-		if (field_equals(entry, "unit", unit))
+	if (strcmp(unit, s->in.unit) == 0)
+		return 0;
+	each_item (entry, s->in.units) {
+		if (strcmp(entry->unit, s->in.unit) != 0)
+			number++;
+		if (strcmp(entry->unit, unit) == 0)
 			break;
 	}
-	return strcmp(unit, s->unit) == 0 ? 0 : number;
+	return number;
 }
 
 static const char *name_resource(const struct service *s, const char *unit,
@@ -101,8 +103,12 @@ static const char *name_resource(const struct service *s, const char *unit,
 static const char *name_monitor(const struct service *s, const char *unit, const char *suffix,
 				char ret[static NAME_SIZE])
 {
-	(void)snprintf(ret, NAME_SIZE, "%s%s%.0u", s->name, suffix,
-		       (unsigned int)get_unit_number(s, unit) % 10);
+	size_t number = get_unit_number(s, unit);
+
+	if (number)
+		(void)snprintf(ret, NAME_SIZE, "%s%s%zu", s->name, suffix, number % 10);
+	else
+		(void)snprintf(ret, NAME_SIZE, "%s%s", s->name, suffix);
 	return ret;
 }
 
@@ -139,9 +145,20 @@ static void remove_entry(char **text, const char *group, const char *list, const
 	*text = old ? config_text_remove_entry(old, group, list, name) : NULL;
 }
 
-static unsigned int get_seconds(const json_t *input, const char *key)
+static unsigned int to_seconds(json_int_t us)
 {
-	return (unsigned int)MIN((uint64_t)field_get_int(input, key) / USEC_PER_SEC, TIMEOUT_MAX_S);
+	return (unsigned int)MIN((uint64_t)MAX(us, 0) / USEC_PER_SEC, TIMEOUT_MAX_S);
+}
+
+/* Returns NULL with s->errmsg if `text` is NULL, because an edit has failed, or is invalid. */
+static struct config *parse_edited_text(struct service *s, const char *text)
+{
+	struct config *config = NULL;
+
+	(void)snprintf(s->errmsg, sizeof s->errmsg, "its entries were not found in the file");
+	if (!text || edit_parse_config(text, &config, s->errmsg) < 0)
+		return NULL;
+	return config;
 }
 
 /* ---- service add ---- */
@@ -151,20 +168,18 @@ static void print_list_entry(const char *name, const char *suffix, unsigned int 
 	confwrite_print(out, (*n)++ ? ", \"%s%s\"" : "\n\t\t  depends = [ \"%s%s\"", name, suffix);
 }
 
-/* Returns the entries of --replicate, once their volumes exist. */
-static const json_t *get_replica(const struct service *s, size_t i)
+/* Returns the volumes of --replicate, once they exist. */
+static struct planned_volume_list get_replicas(const struct service *s)
 {
-	return field_get_bool(s->input, "volumes_exist")
-		       ? json_array_get(field_get_array(s->input, "replicas"), i)
-		       : NULL;
+	return s->in.volumes_exist ? s->in.replicas : (struct planned_volume_list){0};
 }
 
 /* Returns the directories to bind, once the file system for them can be configured. */
 static const json_t *get_binds(const struct service *s)
 {
-	if (json_array_size(field_get_array(s->input, "replicas")) && !get_replica(s, 0))
+	if (s->in.replicas.n && !s->in.volumes_exist)
 		return NULL;
-	return field_get_array(s->input, "binds");
+	return s->in.binds;
 }
 
 static const char *name_bind(const struct service *s, size_t number, char ret[static NAME_SIZE])
@@ -194,10 +209,8 @@ static void name_storage(struct service *s)
 	     n <= '9' && config_find_object(s->config, CONFIG_RESOURCE, s->disk_name) >= 0; n++)
 		(void)snprintf(s->disk_name, sizeof s->disk_name, "%s" DISK_SUFFIX "%c", s->name,
 			       n);
-	(void)snprintf(s->default_mount_point, sizeof s->default_mount_point,
-		       STORAGE_MOUNT_POINTS "/%s", s->disk_name);
-	if (!*s->mount_point)
-		s->mount_point = s->default_mount_point;
+	if (!*s->in.mount_point)
+		s->in.mount_point = message_format(STORAGE_MOUNT_POINTS "/%s", s->disk_name);
 	for (size_t i = 0; (r = config_get_object(s->config, CONFIG_RESOURCE, i)); i++)
 		s->last_bind = MAX(s->last_bind, get_bind_number(s, r));
 }
@@ -208,24 +221,23 @@ static void print_storage_dependencies(const struct service *s, unsigned int *n,
 	size_t n_binds = json_array_size(get_binds(s));
 	char name[NAME_SIZE];
 
-	if (*s->disk)
+	if (*s->in.disk)
 		print_list_entry(s->disk_name, "", n, out);
-	for (size_t i = 0; get_replica(s, i); i++)
-		print_list_entry(field_get_string(get_replica(s, i), "volume"), FS_SUFFIX, n, out);
+	each_item (replica, get_replicas(s))
+		print_list_entry(replica->volume, FS_SUFFIX, n, out);
 	if (n_binds)
 		print_list_entry(name_bind(s, s->last_bind + n_binds, name), "", n, out);
 }
 
 static void print_mount_options(const struct service *s, FILE *out)
 {
-	if (*field_get_string(s->input, "mount_options"))
-		confwrite_print(out, " options = \"%s\";",
-				field_get_string(s->input, "mount_options"));
+	if (*s->in.mount_options)
+		confwrite_print(out, " options = \"%s\";", s->in.mount_options);
 }
 
-static void print_replica(const struct service *s, const json_t *replica, FILE *out)
+static void print_replica(const struct service *s, const struct planned_volume *replica, FILE *out)
 {
-	const char *name = field_get_string(replica, "volume");
+	const char *name = replica->volume;
 
 	confwrite_print(out,
 			"{ type = \"volume\"; name = \"%s" VOLUME_SUFFIX
@@ -233,14 +245,14 @@ static void print_replica(const struct service *s, const json_t *replica, FILE *
 			"{ type = \"disk\"; name = \"%s" FS_SUFFIX "\"; device = \"" VOLUME_DEVICES
 			"%s\";\n\t\t  "
 			"mount_point = \"%s\"; depends = \"%s" VOLUME_SUFFIX "\";",
-			name, name, name, name, field_get_string(replica, "directory"), name);
+			name, name, name, name, replica->directory, name);
 	print_mount_options(s, out);
 	confwrite_print(out, " }" SEPARATOR);
 }
 
 static void print_bind(const struct service *s, size_t i, FILE *out)
 {
-	const char *directory = json_string_value(json_array_get(get_binds(s), i)) ?: "";
+	const char *directory = strings_get(get_binds(s), i);
 	char name[NAME_SIZE], copy[COPY_NAME_SIZE] = "";
 
 	(void)migrate_name_copy(directory, copy);
@@ -248,7 +260,7 @@ static void print_bind(const struct service *s, size_t i, FILE *out)
 			"{ type = \"bind\"; name = \"%s\"; mount_point = \"%s\";\n\t\t  "
 			"source = \"%s/" COPIES_DIRECTORY "/%s\";",
 			name_bind(s, s->last_bind + i + 1, name), directory,
-			*s->disk ? s->mount_point : field_get_string(s->input, "storage"), copy);
+			*s->in.disk ? s->in.mount_point : s->in.storage, copy);
 	if (s->last_bind + i)
 		confwrite_print(out, " depends = \"%s\";", name_bind(s, s->last_bind + i, name));
 	confwrite_print(out, " }" SEPARATOR);
@@ -257,18 +269,18 @@ static void print_bind(const struct service *s, size_t i, FILE *out)
 /* Ends each resource with SEPARATOR. */
 static void print_storage(const struct service *s, bool reserved, FILE *out)
 {
-	if (*s->disk) {
+	if (*s->in.disk) {
 		confwrite_print(out,
 				"{ type = \"disk\"; name = \"%s\"; device = \"%s\"; "
 				"mount_point = \"%s\";",
-				s->disk_name, s->disk, s->mount_point);
+				s->disk_name, s->in.disk, s->in.mount_point);
 		print_mount_options(s, out);
 		/* The lease filter does not stop the kernel's writes to the disk (E5). */
 		confwrite_print(out,
 				reserved ? " reservation = true; }" SEPARATOR : " }" SEPARATOR);
 	}
-	for (size_t i = 0; get_replica(s, i); i++)
-		print_replica(s, get_replica(s, i), out);
+	each_item (replica, get_replicas(s))
+		print_replica(s, replica, out);
 	for (size_t i = 0; i < json_array_size(get_binds(s)); i++)
 		print_bind(s, i, out);
 }
@@ -277,17 +289,17 @@ static void print_storage(const struct service *s, bool reserved, FILE *out)
  * A unit stops before all addresses and disks of its group, so that its clients can finish. The
  * units that it depends on pass their own dependencies on.
  */
-static void print_dependencies(const struct service *s, const json_t *unit, FILE *out)
+static void print_dependencies(const struct service *s, const struct service_unit *unit, FILE *out)
 {
 	const struct resource_config *r;
 	char name[NAME_SIZE];
-	const json_t *other;
+	const char *other;
 	unsigned int n = 0;
 
-	field_each (other, unit, "depends")
-		print_list_entry(name_resource(s, json_string_value(other), name), "", &n, out);
+	each_string (other, unit->depends)
+		print_list_entry(name_resource(s, other, name), "", &n, out);
 	if (n == 0) {
-		if (*s->address)
+		if (*s->in.address)
 			print_list_entry(s->fip ? s->fip->name : s->name,
 					 s->fip ? "" : ADDRESS_SUFFIX, &n, out);
 		print_storage_dependencies(s, &n, out);
@@ -306,22 +318,20 @@ static void print_local_directories(const struct service *s, const struct resour
 				    FILE *out)
 {
 	json_auto_t *paths = json_array();
-	const json_t *path;
+	const char *path;
 
 	for (char **old = unit ? unit->local_directories : NULL; old && *old; old++)
-		(void)json_array_append_new(paths, json_string(*old));
-	field_each (path, s->input, "local_directories")
-		if (!string_array_contains(paths, json_string_value(path)))
-			(void)json_array_append_new(paths, json_deep_copy(path));
-	for (size_t i = 0; (path = json_array_get(paths, i)); i++)
-		confwrite_print(out, i ? ", \"%s\"" : "local_directories = [ \"%s\"",
-				json_string_value(path));
+		strings_append(paths, *old);
+	strings_add_all(paths, s->in.local_directories);
+	each_string (path, paths)
+		confwrite_print(out, path_i ? ", \"%s\"" : "local_directories = [ \"%s\"", path);
 	confwrite_print(out, " ]; ");
 }
 
-static void print_unit(const struct service *s, const json_t *unit, enum mode mode, FILE *out)
+static void print_unit(const struct service *s, const struct service_unit *unit, enum mode mode,
+		       FILE *out)
 {
-	const char *id = field_get_string(unit, "unit");
+	const char *id = unit->unit;
 	char name[NAME_SIZE];
 
 	confwrite_print(out, "{ type = \"systemd\"; name = \"%s\"; unit = \"%s\";",
@@ -330,11 +340,11 @@ static void print_unit(const struct service *s, const json_t *unit, enum mode mo
 		confwrite_print(out, " isolate_on_quorum_loss = true;");
 	if (mode == MODE_BEST_EFFORT)
 		confwrite_print(out, " best_effort_isolation = true;");
-	if (mode == MODE_ISOLATE && s->read_only_shares)
+	if (mode == MODE_ISOLATE && s->in.read_only_shares)
 		confwrite_print(out, " read_only_shares = true;");
-	if (s->local_data && strcmp(id, s->unit) == 0)
+	if (s->in.local_data && strcmp(id, s->in.unit) == 0)
 		confwrite_print(out, " local_data = true;");
-	if (json_object_get(s->input, "local_directories") && strcmp(id, s->unit) == 0) {
+	if (s->in.local_directories && strcmp(id, s->in.unit) == 0) {
 		confwrite_print(out, "\n\t\t  ");
 		print_local_directories(s, NULL, out);
 	}
@@ -352,19 +362,17 @@ static void print_unit(const struct service *s, const json_t *unit, enum mode mo
 
 static void print_resources(const struct service *s, enum mode mode, FILE *out)
 {
-	const json_t *unit;
-
-	if (*s->address && !s->fip) {
+	if (*s->in.address && !s->fip) {
 		confwrite_print(
 			out, "{ type = \"fip\"; name = \"%s" ADDRESS_SUFFIX "\"; address = \"%s\";",
-			s->name, s->address);
+			s->name, s->in.address);
 		if (mode == MODE_CLONE)
 			confwrite_print(out, " depends = \"%s" UNIT_SUFFIX "\";", s->name);
 		confwrite_print(out, " },\n\t\t");
 	}
 	print_storage(s, mode == MODE_ISOLATE, out);
-	field_each (unit, s->input, "units") {
-		if (unit_i)
+	each_item (unit, s->in.units) {
+		if (unit != s->in.units.items)
 			confwrite_print(out, ",\n\t\t");
 		print_unit(s, unit, mode, out);
 	}
@@ -375,45 +383,46 @@ static const char *get_group_name(const struct service *s)
 	return s->fip ? s->config->groups[s->fip->group].name : s->name;
 }
 
-/* `check` has the type of the monitor and that type's keys. */
-static void print_check(const json_t *check, FILE *out)
+/* Prints the keys that the type of the monitor needs. */
+static void print_check(const struct health_check *check, FILE *out)
 {
-	static const char *const keys[] = {"url",    "address", "protocol", "send",
-					   "expect", "quit",	"user"};
-	const json_t *word;
+	const char *const keys[][2] = {{"url", check->url},	      {"address", check->address},
+				       {"protocol", check->protocol}, {"send", check->send},
+				       {"expect", check->expect},     {"quit", check->quit},
+				       {"user", check->user}};
+	const char *word;
 
 	for (size_t i = 0; i < sizeof keys / sizeof *keys; i++)
-		if (*field_get_string(check, keys[i])) {
-			(void)fprintf(out, " %s = ", keys[i]);
-			confwrite_print(out, "\"%s\";", field_get_string(check, keys[i]));
+		if (*keys[i][1]) {
+			(void)fprintf(out, " %s = ", keys[i][0]);
+			confwrite_print(out, "\"%s\";", keys[i][1]);
 		}
-	if (field_get_int(check, "port"))
-		confwrite_print(out, " port = %u;", (unsigned int)field_get_int(check, "port"));
-	field_each (word, check, "command")
-		confwrite_print(out, word_i ? ", \"%s\"" : " command = [ \"%s\"",
-				json_string_value(word));
-	if (json_object_get(check, "command"))
+	if (check->port)
+		confwrite_print(out, " port = %u;", (unsigned int)check->port);
+	each_string (word, check->command)
+		confwrite_print(out, word_i ? ", \"%s\"" : " command = [ \"%s\"", word);
+	if (check->command)
 		confwrite_print(out, " ];");
 }
 
-static char *add_monitor(const struct service *s, const char *unit, bool clone, const json_t *check,
-			 const char *text)
+static void add_monitor(const struct service *s, const struct planned_check *planned, bool clone,
+			char **text)
 {
-	_cleanup_free_ char *entry = NULL;
+	const struct health_check *check = &planned->check;
+	const char *unit = planned->unit;
+	_cleanup_free_ char *old = *text, *entry = NULL;
 	char monitor[NAME_SIZE], resource[NAME_SIZE];
 	size_t size;
 	FILE *out = check_alloc(open_memstream(&entry, &size));
 
 	/* The other instance of a clone already runs, so moving the group is the faster repair. */
-	confwrite_print(out, "{ type = \"%s\"; name = \"%s\"; target = \"%s\";",
-			field_get_string(check, "type"),
-			name_monitor(s, unit,
-				     field_get_bool(check, "alive") ? ALIVE_SUFFIX : CHECK_SUFFIX,
+	confwrite_print(out, "{ type = \"%s\"; name = \"%s\"; target = \"%s\";", check->type,
+			name_monitor(s, unit, planned->of_containers ? ALIVE_SUFFIX : CHECK_SUFFIX,
 				     monitor),
 			clone ? get_group_name(s) : name_resource(s, unit, resource));
 	print_check(check, out);
 	/* Most servers log each connection, so an automatic check runs less often. */
-	confwrite_print(out, field_equals(check, "type", "http")
+	confwrite_print(out, strcmp(check->type, "http") == 0
 				     ? "\n\t  interval = \"5s\"; timeout = \"4s\";"
 				     : "\n\t  interval = \"15s\"; timeout = \"8s\";");
 	confwrite_print(out, " retries = 2; restarts = %u; first_wait = \"%us\";",
@@ -423,19 +432,23 @@ static char *add_monitor(const struct service *s, const char *unit, bool clone, 
 		confwrite_print(out, "\n\t  progress_timeout = \"%s\";", s->progress_timeout);
 	confwrite_print(out, " }");
 	(void)check_alloc(fclose(out) == 0 ? entry : NULL);
-	return config_text_add_entry(text, NULL, "monitors", entry);
+	*text = old ? config_text_add_entry(old, NULL, "monitors", entry) : NULL;
 }
 
-static json_t *make_url_check(const struct service *s)
+static void add_url_monitor(const struct service *s, bool clone, char **text)
 {
-	return check_alloc(json_pack("{s:s, s:s}", "type", "http", "url", s->url));
+	struct planned_check planned = {.unit = s->in.unit, .check = message_empty(health_check)};
+
+	planned.check.type = "http";
+	planned.check.url = s->in.url;
+	add_monitor(s, &planned, clone, text);
 }
 
 /* Returns the new text, or NULL if the entry of the group was not found. */
 static char *add_service_to_text(const struct service *s, enum mode mode)
 {
-	_cleanup_free_ char *entry = NULL, *text = NULL;
-	json_auto_t *check = make_url_check(s);
+	_cleanup_free_ char *entry = NULL;
+	char *text;
 	size_t size;
 	FILE *out = check_alloc(open_memstream(&entry, &size));
 
@@ -445,10 +458,11 @@ static char *add_service_to_text(const struct service *s, enum mode mode)
 	if (!s->fip)
 		confwrite_print(out, " ); }");
 	(void)check_alloc(fclose(out) == 0 ? entry : NULL);
-	text = s->fip ? config_text_add_entry(s->text, get_group_name(s), "resources", entry)
-		      : config_text_add_entry(s->text, NULL, "groups", entry);
-	return text && *s->url ? add_monitor(s, s->unit, mode == MODE_CLONE, check, text)
-			       : TAKE_PTR(text);
+	text = s->fip ? config_text_add_entry(s->in.text, get_group_name(s), "resources", entry)
+		      : config_text_add_entry(s->in.text, NULL, "groups", entry);
+	if (*s->in.url)
+		add_url_monitor(s, mode == MODE_CLONE, &text);
+	return text;
 }
 
 static const char *name_protection(const struct config *config, const struct resource_config *r)
@@ -464,97 +478,115 @@ static const char *name_protection(const struct config *config, const struct res
 	return r->isolated && !r->best_effort_isolation ? "isolation" : "watchdog";
 }
 
-static json_t *describe_plan(const struct config *config, const char *unit, const char *text)
+static void describe_failover(const struct config *config, uint16_t group, struct plan *plan)
 {
-	const struct resource_config *r = find_unit(config, unit);
-	const struct group_config *group = &config->groups[r->group];
 	struct config_failover_times times;
-	json_t *nodes = json_array();
 	char reason[CONFIG_OBSTACLE_SIZE];
-	const char *obstacle = config_can_lose_quorum(config)
-				       ? config_find_parking_obstacle(config, r->group, reason)
-				       : NULL;
-	uint64_t delay_us =
-		config_find_delay_obstacle(config, r->group) ? 0 : group->failover_delay_us;
-	uint64_t pause_us =
-		config->timing.timeout_us - config->timing.interval_us * 3 / 2 + delay_us;
 
 	config_compute_failover_times(config, &times);
-	for (uint8_t i = 0; i < group->n_nodes; i++)
-		(void)json_array_append_new(nodes,
-					    json_string(config->nodes[group->nodes[i]].name));
-	return json_pack(
-		"{s:s, s:s, s:s, s:o, s:s, s:b, s:I, s:b, s:s?, s:I, s:I}", "text", text, "group",
-		group->name, "resource", r->name, "nodes", nodes, "protection",
-		name_protection(config, r), "isolated", r->isolated, "failover_us",
-		(json_int_t)config_group_takeover_time(config, r->group, &times).typical_us,
-		"waits_for_watchdog", config_watchdog_enforces(config), "restarts_because",
-		obstacle, "failover_delay_us", (json_int_t)delay_us, "tolerated_pause_us",
-		(json_int_t)pause_us);
+	plan->failover_us =
+		(json_int_t)config_group_takeover_time(config, group, &times).typical_us;
+	plan->waits_for_watchdog = config_watchdog_enforces(config);
+	if (!config_find_delay_obstacle(config, group))
+		plan->failover_delay_us = (json_int_t)config->groups[group].failover_delay_us;
+	plan->tolerated_pause_us =
+		(json_int_t)(config->timing.timeout_us - config->timing.interval_us * 3 / 2) +
+		plan->failover_delay_us;
+	if (config_can_lose_quorum(config))
+		plan->restarts_because =
+			message_keep_text(config_find_parking_obstacle(config, group, reason));
 }
 
-static json_t *describe_disk(const struct resource_config *r)
+static struct planned_disk describe_disk(const struct resource_config *r)
 {
 	const struct disk_priv *priv = r->priv;
 	struct shared_disk disk;
 
 	(void)r->type->shared_disk(r, &disk);
-	return json_pack("{s:s, s:s, s:s, s:s?}", "resource", r->name, "device", disk.device,
-			 "mount_point", priv->mount_point, "options", priv->options);
+	return (struct planned_disk){.present = true,
+				     .resource = message_keep_text(r->name),
+				     .device = message_keep_text(disk.device),
+				     .mount_point = message_keep_text(priv->mount_point),
+				     .options = message_keep_text(priv->options)};
 }
 
-/* Lists the "disks" that the group has already, and the "new_disk" of --disk. */
 static void describe_storage(const struct service *s, const struct config *config, uint16_t group,
-			     json_t *plan)
-{
-	json_t *disks = json_array();
-	const struct resource_config *r;
-
-	for (size_t i = 0; (r = config_get_object(config, CONFIG_RESOURCE, i)); i++) {
-		if (r->group != group || r->type != &resource_disk)
-			continue;
-		if (config_find_object(s->config, CONFIG_RESOURCE, r->name) >= 0)
-			(void)json_array_append_new(disks, describe_disk(r));
-		else if (!disk_is_on_volume(r->priv))
-			(void)json_object_set_new(plan, "new_disk", describe_disk(r));
-	}
-	(void)json_object_set_new(plan, "disks", disks);
-}
-
-/* Adds what only the command itself needs to a plan. */
-static void describe_group(const struct service *s, const struct config *config, json_t *plan)
+			     struct plan *plan)
 {
 	_cleanup_(config_free_mounts) struct config_mounts *mounts =
 		check_alloc(config_collect_mounts(config));
-	json_t *points = json_array(), *resources = json_object();
-	const struct resource_config *main_unit = find_unit(config, s->unit);
-	uint16_t group = main_unit->group;
-	const json_t *unit;
+	const struct resource_config *r;
 
-	for (uint16_t i = 0; i < config->n_resources; i++)
-		if (config->resources[i].group == group && mounts->path[i])
-			(void)json_array_append_new(points, json_string(mounts->path[i]));
-	field_each (unit, s->input, "units") {
-		const char *id = field_get_string(unit, "unit");
-
-		(void)json_object_set_new(resources, id, json_string(find_unit(config, id)->name));
+	plan->volume_group = message_keep_text(config->storage.volume_group);
+	plan->mount_points = message_keep(json_array());
+	plan->foreign_mount_points = message_keep(json_array());
+	for (size_t i = 0; (r = config_get_object(config, CONFIG_RESOURCE, i)); i++) {
+		if (mounts->path[i])
+			strings_append(r->group == group ? plan->mount_points
+							 : plan->foreign_mount_points,
+				       mounts->path[i]);
+		if (r->group != group || r->type != &resource_disk)
+			continue;
+		if (config_find_object(s->config, CONFIG_RESOURCE, r->name) >= 0)
+			list_append(plan->disks, describe_disk(r));
+		else if (!disk_is_on_volume(r->priv))
+			plan->new_disk = describe_disk(r);
 	}
-	field_each (unit, s->input, "replicas")
-		if (!string_array_contains(points, field_get_string(unit, "directory")))
-			(void)json_array_append(points, json_object_get(unit, "directory"));
-	field_each (unit, s->input, "binds")
-		if (!string_array_contains(points, json_string_value(unit)))
-			(void)json_array_append_new(points, json_deep_copy(unit));
-	describe_storage(s, config, group, plan);
-	(void)json_object_update_new(plan,
-				     json_pack("{s:o, s:o, s:s, s:s*, s:b}", "mount_points", points,
-					       "resources", resources, "stem", s->name,
-					       "volume_group", config->storage.volume_group,
-					       "best_effort", main_unit->best_effort_isolation));
-	if (*field_get_string(plan, "restarts_because") && !main_unit->isolated &&
-	    json_object_get(s->input, "not_isolated_because"))
-		(void)json_object_set(plan, "restarts_because",
-				      json_object_get(s->input, "not_isolated_because"));
+	each_item (replica, s->in.replicas)
+		strings_add(plan->mount_points, replica->directory);
+	strings_add_all(plan->mount_points, s->in.binds);
+}
+
+static struct plan describe_plan(const struct service *s, const struct config *config)
+{
+	const struct resource_config *main_unit = find_unit(config, s->in.unit);
+	const struct group_config *group = &config->groups[main_unit->group];
+	struct plan plan = message_empty(plan);
+
+	plan.group = message_keep_text(group->name);
+	plan.resource = message_keep_text(main_unit->name);
+	plan.stem = message_keep_text(s->name);
+	plan.protection = name_protection(config, main_unit);
+	plan.isolated = main_unit->isolated;
+	plan.best_effort = main_unit->best_effort_isolation;
+	plan.nodes = message_keep(json_array());
+	for (uint8_t i = 0; i < group->n_nodes; i++)
+		strings_append(plan.nodes, config->nodes[group->nodes[i]].name);
+	each_item (entry, s->in.units) {
+		const struct resource_config *r = find_unit(config, entry->unit);
+
+		if (r)
+			list_append(plan.resources,
+				    (struct planned_unit){.unit = entry->unit,
+							  .resource = message_keep_text(r->name)});
+	}
+	describe_failover(config, main_unit->group, &plan);
+	describe_storage(s, config, main_unit->group, &plan);
+	if (*plan.restarts_because && !plan.isolated && *s->in.not_isolated_because)
+		plan.restarts_because = s->in.not_isolated_because;
+	return plan;
+}
+
+/* Stores the plan for an edited text. Returns false with s->errmsg. */
+static bool try_text(struct service *s, const char *text, struct plan *ret)
+{
+	struct config *next = parse_edited_text(s, text);
+
+	if (!next)
+		return false;
+	*ret = describe_plan(s, next);
+	ret->text = message_keep_text(text);
+	(void)config_free(next);
+	return true;
+}
+
+static struct plan plan_text(struct service *s, const char *text)
+{
+	struct plan plan;
+
+	if (!try_text(s, text, &plan))
+		refuse("NotChanged", "%s", s->errmsg);
+	return plan;
 }
 
 /* Changes a key of the group, unless the result conflicts with the administrator's own values. */
@@ -585,10 +617,10 @@ static void set_waiting_keys(struct service *s, char **text, bool has_data, unsi
 
 	if (!*text || edit_parse_config(*text, &config, s->errmsg) < 0)
 		return;
-	const struct resource_config *unit = find_unit(config, s->unit);
+	const struct resource_config *unit = find_unit(config, s->in.unit);
 	const struct group_config *group = &config->groups[unit->group];
 	bool parks = config_can_lose_quorum(config) && config_can_park_group(config, unit->group);
-	bool waits = parks || (has_data && !field_get_bool(s->input, "delay_needs_parking"));
+	bool waits = parks || (has_data && !s->in.delay_needs_parking);
 	unsigned int delay_s =
 		MAX(MIN(start_s, FAILOVER_DELAY_MAX_S), has_data ? FAILOVER_DELAY_DATA_S : 0);
 
@@ -604,30 +636,25 @@ static void set_waiting_keys(struct service *s, char **text, bool has_data, unsi
 
 static bool moves_data(const struct service *s)
 {
-	return json_object_get(s->input, "replicas") || json_object_get(s->input, "binds");
+	return s->in.replicas.n || s->in.binds;
 }
 
-/* Returns the plan, or NULL with the reason in s->errmsg. */
-static json_t *try_mode(struct service *s, enum mode mode)
+/* Returns false with s->errmsg. */
+static bool try_mode(struct service *s, enum mode mode, struct plan *ret)
 {
 	_cleanup_free_ char *text = add_service_to_text(s, mode);
-	struct config *next = NULL;
-	json_t *plan;
 
+	if (!text)
+		refuse("NotChanged", "cannot find group %s in the configuration file",
+		       get_group_name(s));
 	/* The first start copies or recovers data, and that load may cost the node a lease. */
-	if (*s->disk || moves_data(s))
+	if (*s->in.disk || moves_data(s))
 		set_waiting_keys(s, &text, true, 0);
-	(void)snprintf(s->errmsg, sizeof s->errmsg,
-		       "cannot find group %s in the configuration file", get_group_name(s));
-	if (!text || edit_parse_config(text, &next, s->errmsg) < 0)
-		return NULL;
-	plan = describe_plan(next, s->unit, text);
-	describe_group(s, next, plan);
-	(void)config_free(next);
-	if (*s->url)
-		(void)json_object_set_new(plan, "monitor",
-					  json_sprintf("%s" CHECK_SUFFIX, s->name));
-	return plan;
+	if (!try_text(s, text, ret))
+		return false;
+	if (*s->in.url)
+		ret->monitor = message_format("%s" CHECK_SUFFIX, s->name);
+	return true;
 }
 
 /* Makes a configured unit depend on the new file systems too. */
@@ -653,7 +680,7 @@ static void add_storage_dependencies(const struct service *s, const struct resou
 	next = old ? config_text_replace_key(old, group, unit->name, "depends",
 					     setting + strspn(setting, "\n\t "))
 		   : NULL;
-	*text = next && !s->local_data
+	*text = next && !s->in.local_data
 			? config_text_replace_key(next, group, unit->name, "local_data", "")
 			: TAKE_PTR(next);
 }
@@ -701,15 +728,14 @@ static json_t *list_units_of_service(const struct service *s,
 {
 	json_t *units = json_pack("[s]", main_unit->type->get_unit(main_unit));
 	const struct resource_config *r;
-	const json_t *entry;
 
 	for (size_t i = 0; (r = config_get_object(s->config, CONFIG_RESOURCE, i)); i++) {
 		bool wanted = is_unit_of_service(s, r, main_unit);
 
-		field_each (entry, s->input, "units")
-			wanted |= find_unit(s->config, field_get_string(entry, "unit")) == r;
+		each_item (entry, s->in.units)
+			wanted |= find_unit(s->config, entry->unit) == r;
 		if (wanted && r != main_unit)
-			(void)json_array_append_new(units, json_string(r->type->get_unit(r)));
+			strings_append(units, r->type->get_unit(r));
 	}
 	return units;
 }
@@ -735,203 +761,155 @@ static char *add_storage_to_text(const struct service *s, const struct resource_
 	print_storage(s, unit->isolated && !unit->best_effort_isolation, out);
 	(void)check_alloc(fclose(out) == 0 ? resources : NULL);
 	resources[size - strlen(SEPARATOR)] = '\0';
-	return config_text_add_entry(s->text, s->config->groups[unit->group].name, "resources",
+	return config_text_add_entry(s->in.text, s->config->groups[unit->group].name, "resources",
 				     resources);
 }
 
-/* Returns the new text, or NULL if the entry of the unit was not found. */
-static char *add_local_directories(const struct service *s, const struct resource_config *unit,
-				   const char *text)
+/* The text becomes NULL if the entry of the unit is not found. */
+static void add_local_directories(const struct service *s, const struct resource_config *unit,
+				  char **text)
 {
-	_cleanup_free_ char *setting = NULL;
+	const char *group = s->config->groups[unit->group].name;
+	_cleanup_free_ char *old = *text, *setting = NULL;
 	size_t size;
 	FILE *out = check_alloc(open_memstream(&setting, &size));
 
 	print_local_directories(s, unit, out);
 	(void)check_alloc(fclose(out) == 0 ? setting : NULL);
-	return config_text_replace_key(text, s->config->groups[unit->group].name, unit->name,
-				       "local_directories", setting);
+	*text = old ? config_text_replace_key(old, group, unit->name, "local_directories", setting)
+		    : NULL;
 }
 
 /* Plans the move of data for a service that the cluster already runs. */
-static json_t *plan_move(struct service *s, const struct resource_config *named)
+static struct plan plan_move(struct service *s, const struct resource_config *named)
 {
 	const struct resource_config *main_unit = find_main_unit(s, named);
 	const char *group = s->config->groups[main_unit->group].name;
 	_cleanup_free_ char *text = NULL;
-	struct config *next = NULL;
-	const json_t *entry;
+	struct plan plan;
 	bool adds_storage;
-	json_t *plan;
 
-	if (group_has_device(s->config, main_unit->group, s->disk))
-		s->disk = "";
+	if (group_has_device(s->config, main_unit->group, s->in.disk))
+		s->in.disk = "";
 	name_storage(s);
-	adds_storage = *s->disk || get_replica(s, 0) || json_array_size(get_binds(s));
-	text = adds_storage ? add_storage_to_text(s, main_unit) : check_alloc(strdup(s->text));
-	field_each (entry, s->input, "units") {
-		const struct resource_config *unit =
-			find_unit(s->config, field_get_string(entry, "unit"));
+	adds_storage = *s->in.disk || get_replicas(s).n || json_array_size(get_binds(s));
+	text = adds_storage ? add_storage_to_text(s, main_unit) : check_alloc(strdup(s->in.text));
+	each_item (entry, s->in.units) {
+		const struct resource_config *unit = find_unit(s->config, entry->unit);
 
 		if (!unit || unit->group != main_unit->group || unit->everywhere)
-			return make_error("NotChanged",
-					  json_sprintf("%s is a clone, or is not in group %s",
-						       field_get_string(entry, "unit"), group));
+			refuse("NotChanged", "%s is a clone, or is not in group %s", entry->unit,
+			       group);
 		if (adds_storage)
 			add_storage_dependencies(s, unit, &text);
 	}
-	if (text && json_object_get(s->input, "local_directories")) {
-		_cleanup_free_ char *old = text;
-
-		text = add_local_directories(s, main_unit, old);
-	}
+	if (s->in.local_directories)
+		add_local_directories(s, main_unit, &text);
 	set_waiting_keys(s, &text, true, 0);
-	(void)snprintf(s->errmsg, sizeof s->errmsg, "its entries were not found in the file");
-	if (!text || edit_parse_config(text, &next, s->errmsg) < 0)
-		return make_error("NotChanged", status_string_to_json(s->errmsg));
-	plan = describe_plan(next, s->unit, text);
-	describe_group(s, next, plan);
-	(void)config_free(next);
-	(void)json_object_set_new(plan, "protected", json_true());
-	(void)json_object_set_new(plan, "service_units", list_units_of_service(s, main_unit));
+	plan = plan_text(s, text);
+	plan.is_protected = true;
+	plan.units = message_keep(list_units_of_service(s, main_unit));
 	return plan;
 }
 
 /* Plans --local-data=DIR for a service that the cluster already runs. */
-static json_t *plan_acceptance(struct service *s, const struct resource_config *unit)
+static struct plan plan_acceptance(struct service *s, const struct resource_config *unit)
 {
-	_cleanup_free_ char *text = add_local_directories(s, unit, s->text);
-	struct config *next = NULL;
-	json_t *plan;
+	_cleanup_free_ char *text = check_alloc(strdup(s->in.text));
+	struct plan plan;
 
-	(void)snprintf(s->errmsg, sizeof s->errmsg, "its entries were not found in the file");
-	if (!text || edit_parse_config(text, &next, s->errmsg) < 0)
-		return make_error("NotChanged", status_string_to_json(s->errmsg));
-	plan = describe_plan(next, s->unit, text);
-	(void)config_free(next);
-	(void)json_object_set_new(plan, "only_accepts", json_true());
+	add_local_directories(s, unit, &text);
+	plan = plan_text(s, text);
+	plan.only_accepts = true;
 	return plan;
 }
 
-/*
- * Returns the plan with best-effort isolation if that lets the group be parked (K26), and otherwise
- * `plain`. Takes ownership of `plain`.
- */
-static json_t *isolate_for_parking(struct service *s, json_t *plain)
+/* Adds best-effort isolation to the plan if that lets the group be parked (K26). */
+static void isolate_for_parking(struct service *s, struct plan *plan)
 {
-	json_auto_t *isolated = NULL;
+	struct plan isolated;
 
-	if (!*field_get_string(plain, "restarts_because") ||
-	    field_equals(plain, "protection", "none"))
-		return plain;
-	isolated = try_mode(s, MODE_BEST_EFFORT);
-	if (!isolated || *field_get_string(isolated, "restarts_because"))
-		return plain;
-	json_decref(plain);
-	return TAKE_PTR(isolated);
+	if (*s->in.not_isolated_because || !*plan->restarts_because ||
+	    strcmp(plan->protection, "none") == 0)
+		return;
+	if (try_mode(s, MODE_BEST_EFFORT, &isolated) && !*isolated.restarts_because)
+		*plan = isolated;
 }
 
-static json_t *plan_addition(struct service *s, const char *wanted)
+static void check_new_units(const struct service *s)
 {
-	enum mode mode = strcmp(wanted, "isolate") == 0 ? MODE_ISOLATE
-			 : strcmp(wanted, "clone") == 0 ? MODE_CLONE
-							: MODE_PLAIN;
-	bool arbiter = config_has_arbiter(s->config);
-	const json_t *unit;
-	json_t *plan;
-
-	if (moves_data(s) && find_unit(s->config, s->unit))
-		return plan_move(s, find_unit(s->config, s->unit));
-	if (json_object_get(s->input, "local_directories") && find_unit(s->config, s->unit))
-		return plan_acceptance(s, find_unit(s->config, s->unit));
-	name_storage(s);
-	field_each (unit, s->input, "units") {
-		const char *id = field_get_string(unit, "unit");
-		const struct resource_config *existing = find_unit(s->config, id);
+	each_item (entry, s->in.units) {
+		const struct resource_config *existing = find_unit(s->config, entry->unit);
 
 		if (existing)
-			return make_error("Exists",
-					  json_sprintf("%s is already resource %s of group %s", id,
-						       existing->name,
-						       s->config->groups[existing->group].name));
-		if (mode == MODE_ISOLATE && strcmp(strrchr(id, '.') ?: "", ".timer") == 0)
-			return make_error(
-				"NotChanged",
-				json_sprintf("the jobs of %s cannot be isolated. Set up fencing "
-					     "or watchdogs, or run that timer on all nodes. See "
-					     "\"Timers and other jobs\" in the service guide",
-					     id));
-		if (unit_i == UNITS_MAX)
-			return make_error("NotChanged",
-					  json_sprintf("a service can have at most %d units. Use "
-						       "holdfast config edit",
-						       UNITS_MAX));
+			refuse("Exists", "%s is already resource %s of group %s", entry->unit,
+			       existing->name, s->config->groups[existing->group].name);
+		if (s->in.isolate && unit_has_suffix(entry->unit, ".timer"))
+			refuse("NotChanged",
+			       "the jobs of %s cannot be isolated. Set up fencing or watchdogs, or "
+			       "run that timer on all nodes. See \"Timers and other jobs\" in the "
+			       "service guide",
+			       entry->unit);
 	}
-	if (arbiter && (mode == MODE_ISOLATE || *s->disk || moves_data(s) || !*s->address))
-		return make_error("NeedsWitness",
-				  json_sprintf("with only an arbiter, both nodes could run %s at "
-					       "once. Add a witness first: "
-					       "run 'holdfast node add' here, "
-					       "and 'holdfast join --witness' on a third machine",
-					       s->unit));
-	plan = try_mode(s, mode);
-	if (plan && mode == MODE_PLAIN && !json_object_get(s->input, "not_isolated_because"))
-		return isolate_for_parking(s, plan);
-	if (!plan && mode == MODE_PLAIN &&
-	    (plan = try_mode(s, arbiter ? MODE_CLONE : MODE_ISOLATE)))
-		(void)json_object_set_new(plan, "needs",
-					  json_string(arbiter ? "clone" : "isolate"));
-	return plan ?: make_error("NotChanged", status_string_to_json(s->errmsg));
+	if (s->in.units.n > UNITS_MAX)
+		refuse("NotChanged",
+		       "a service can have at most %d units. Use holdfast config edit", UNITS_MAX);
 }
 
-/* A host that is busy during the one measured start must not delay every later failover. */
-static unsigned int get_own_start_s(const json_t *input)
+static struct plan plan_addition(struct service *s)
 {
-	json_int_t us = field_get_int(input, "start_us") - field_get_int(input, "contention_us");
+	const struct resource_config *existing = find_unit(s->config, s->in.unit);
+	bool arbiter = config_has_arbiter(s->config);
+	struct plan plan;
 
-	return (unsigned int)MIN((uint64_t)MAX(us, 0) / USEC_PER_SEC, TIMEOUT_MAX_S);
+	if (existing && moves_data(s))
+		return plan_move(s, existing);
+	if (existing && s->in.local_directories)
+		return plan_acceptance(s, existing);
+	name_storage(s);
+	check_new_units(s);
+	if (arbiter && (s->in.isolate || *s->in.disk || moves_data(s) || !*s->in.address))
+		refuse("NeedsWitness",
+		       "with only an arbiter, both nodes could run %s at once. Add a witness "
+		       "first: run 'holdfast node add' here, and 'holdfast join --witness' on a "
+		       "third machine",
+		       s->in.unit);
+	if (s->in.isolate || s->in.clone) {
+		if (try_mode(s, s->in.isolate ? MODE_ISOLATE : MODE_CLONE, &plan))
+			return plan;
+	} else if (try_mode(s, MODE_PLAIN, &plan)) {
+		isolate_for_parking(s, &plan);
+		return plan;
+	} else if (try_mode(s, arbiter ? MODE_CLONE : MODE_ISOLATE, &plan)) {
+		plan.needs_clone = arbiter;
+		plan.needs_isolation = !arbiter;
+		return plan;
+	}
+	refuse("NotChanged", "%s", s->errmsg);
 }
 
 /* Adds what is known only when the service runs: its start time, and the checks that it passes. */
-static json_t *plan_completion(struct service *s)
+static struct plan plan_completion(struct service *s)
 {
-	const struct resource_config *unit = find_unit(s->config, s->unit);
-	bool has_data = field_get_bool(s->input, "has_data");
-	json_auto_t *checks = json_deep_copy(field_get_object(s->input, "checks"));
+	const struct resource_config *unit = find_unit(s->config, s->in.unit);
+	/* A host that is busy during the one measured start must not delay every later failover. */
+	unsigned int start_s = to_seconds(s->in.start_us - s->in.contention_us);
 	_cleanup_free_ char *text = NULL;
-	struct config *next = NULL;
 	char name[NAME_SIZE];
-	json_t *plan, *check;
-	const char *id;
 
 	if (!unit)
-		return make_error("NoSuchService",
-				  json_string("the service was removed meanwhile"));
-	s->progress_timeout = has_data ? "10m" : "1m";
-	text = check_alloc(strdup(s->text));
-	set_waiting_keys(s, &text, has_data, get_own_start_s(s->input));
-	if (*s->url && has_data && !unit->everywhere) {
-		remove_entry(&text, NULL, "monitors", name_monitor(s, s->unit, CHECK_SUFFIX, name));
-		(void)json_object_set_new(checks, s->unit, make_url_check(s));
+		refuse("NoSuchService", "the service was removed meanwhile");
+	s->progress_timeout = s->in.has_data ? "10m" : "1m";
+	text = check_alloc(strdup(s->in.text));
+	set_waiting_keys(s, &text, s->in.has_data, start_s);
+	if (*s->in.url && s->in.has_data && !unit->everywhere) {
+		remove_entry(&text, NULL, "monitors",
+			     name_monitor(s, s->in.unit, CHECK_SUFFIX, name));
+		add_url_monitor(s, false, &text);
 	}
-	json_object_foreach (checks, id, check) {
-		_cleanup_free_ char *old = text;
-
-		text = old ? add_monitor(s, id, unit->everywhere, check, old) : NULL;
-	}
-	json_object_foreach (json_object_get(s->input, "container_checks"), id, check) {
-		_cleanup_free_ char *old = text;
-
-		(void)json_object_set_new(check, "alive", json_true());
-		text = old ? add_monitor(s, id, unit->everywhere, check, old) : NULL;
-	}
-	(void)snprintf(s->errmsg, sizeof s->errmsg, "its entries were not found in the file");
-	if (!text || edit_parse_config(text, &next, s->errmsg) < 0)
-		return make_error("NotChanged", status_string_to_json(s->errmsg));
-	plan = describe_plan(next, s->unit, text);
-	describe_group(s, next, plan);
-	(void)config_free(next);
-	return plan;
+	each_item (check, s->in.checks)
+		add_monitor(s, check, unit->everywhere, &text);
+	return plan_text(s, text);
 }
 
 /* ---- service remove ---- */
@@ -948,7 +926,7 @@ static bool has_suffix(const struct resource_config *r, const char *name, const 
  */
 static const struct resource_config *find_service(struct service *s)
 {
-	const struct resource_config *unit = find_unit(s->config, s->unit), *r;
+	const struct resource_config *unit = find_unit(s->config, s->in.unit), *r;
 	size_t n;
 
 	for (size_t i = 0; !unit && (r = config_get_object(s->config, CONFIG_RESOURCE, i)); i++)
@@ -965,11 +943,9 @@ static const struct resource_config *find_service(struct service *s)
 /* Returns whether the resource starts or mounts a volume that --replicate has created. */
 static bool is_replica_of_service(const struct service *s, const struct resource_config *r)
 {
-	const json_t *replica;
-
-	field_each (replica, s->input, "replicas")
-		if (has_suffix(r, field_get_string(replica, "volume"), VOLUME_SUFFIX) ||
-		    has_suffix(r, field_get_string(replica, "volume"), FS_SUFFIX))
+	each_item (replica, s->in.replicas)
+		if (has_suffix(r, replica->volume, VOLUME_SUFFIX) ||
+		    has_suffix(r, replica->volume, FS_SUFFIX))
 			return true;
 	return false;
 }
@@ -1025,22 +1001,22 @@ static bool is_last_service(const struct service *s, const struct resource_confi
 	return true;
 }
 
-static json_t *plan_removal(struct service *s)
+static struct plan plan_removal(struct service *s)
 {
 	const struct config *config = s->config;
 	const struct resource_config *unit = find_service(s), *r;
-	_cleanup_free_ char *text = check_alloc(strdup(s->text));
-	json_auto_t *units = json_array();
+	_cleanup_free_ char *text = check_alloc(strdup(s->in.text));
+	json_t *units = message_keep(json_array());
 	const struct monitor_config *m;
-	struct config *next = NULL;
+	struct config *next;
 	const char *group;
 	bool whole;
 
 	if (!unit)
-		return make_error("NoSuchService",
-				  json_sprintf("%s is not a resource of the cluster. To list the "
-					       "resources: holdfast resource list",
-					       s->unit));
+		refuse("NoSuchService",
+		       "%s is not a resource of the cluster. To list the resources: "
+		       "holdfast resource list",
+		       s->in.unit);
 	group = config->groups[unit->group].name;
 	whole = is_group_of_service(s, unit);
 	for (size_t i = 0; (m = config_get_object(config, CONFIG_MONITOR, i)); i++)
@@ -1050,7 +1026,7 @@ static json_t *plan_removal(struct service *s)
 		remove_entry(&text, NULL, "groups", group);
 	for (size_t i = 0; (r = config_get_object(config, CONFIG_RESOURCE, i)); i++) {
 		if (is_unit_of_service(s, r, unit))
-			(void)json_array_append_new(units, json_string(r->type->get_unit(r)));
+			strings_append(units, r->type->get_unit(r));
 		if (!whole && is_resource_of_service(s, r, unit))
 			remove_entry(&text, group, "resources", r->name);
 	}
@@ -1060,51 +1036,46 @@ static json_t *plan_removal(struct service *s)
 
 		text = config_text_replace_key(old, group, NULL, "failover_delay", "");
 	}
-	(void)snprintf(s->errmsg, sizeof s->errmsg, "its entries were not found in the file");
-	if (!text || edit_parse_config(text, &next, s->errmsg) < 0)
-		return make_error("NotChanged",
-				  json_sprintf("cannot remove %s: %s. Use holdfast config edit",
-					       s->unit, s->errmsg));
+	next = parse_edited_text(s, text);
+	if (!next)
+		refuse("NotChanged", "cannot remove %s: %s. Use holdfast config edit", s->in.unit,
+		       s->errmsg);
 	(void)config_free(next);
-	return json_pack("{s:s, s:s, s:s, s:b, s:O}", "text", text, "group", group, "resource",
-			 unit->name, "removes_group", whole, "units", units);
+	return (struct plan){.text = message_keep_text(text),
+			     .group = group,
+			     .resource = unit->name,
+			     .removes_group = whole,
+			     .units = units};
 }
 
-static json_t *make_plan(struct service *s, const char *subcommand)
+static struct plan make_plan(struct service *s, const char *subcommand)
 {
-	_cleanup_(config_free_mounts) struct config_mounts *mounts =
-		check_alloc(config_collect_mounts(s->config));
-
-	s->mounts = mounts;
-	s->fip = find_fip(s->config, s->address);
 	if (strcmp(subcommand, "add-service") == 0)
-		return plan_addition(s, field_get_string(s->input, "mode"));
-	return strcmp(subcommand, "complete-service") == 0 ? plan_completion(s) : plan_removal(s);
+		return plan_addition(s);
+	if (strcmp(subcommand, "complete-service") == 0)
+		return plan_completion(s);
+	return plan_removal(s);
 }
 
 int service_plan_main(int argc, char **argv)
 {
-	json_auto_t *input = argc == 1 ? json_loadf(stdin, 0, NULL) : NULL, *reply = NULL;
-	struct service s = {.text = field_get_string(input, "text"),
-			    .unit = field_get_string(input, "unit"),
-			    .address = field_get_string(input, "address"),
-			    .disk = field_get_string(input, "disk"),
-			    .mount_point = field_get_string(input, "mount_point"),
-			    .start_limit_s = get_seconds(input, "start_limit_us"),
-			    .stop_limit_s = get_seconds(input, "stop_limit_us"),
-			    .read_only_shares = field_get_bool(input, "read_only_shares"),
-			    .local_data = field_get_bool(input, "local_data"),
-			    .input = input,
-			    .url = field_get_string(input, "check")};
+	json_auto_t *input = argc == 1 ? json_loadf(stdin, 0, NULL) : NULL;
+	struct service s = {.in = message_decode(plan_request, input)};
+	struct plan plan;
+	json_t *reply;
 
-	if (!*s.text || !*s.unit)
+	if (!*s.in.text || !*s.in.unit)
 		return EX_USAGE;
-	derive_name(&s, field_get_string(input, "name"));
-	if (edit_parse_config(s.text, &s.config, s.errmsg) < 0)
-		reply = make_error("NotChanged", status_string_to_json(s.errmsg));
-	else
-		reply = make_plan(&s, argv[0]);
+	if (edit_parse_config(s.in.text, &s.config, s.errmsg) < 0)
+		refuse("NotChanged", "%s", s.errmsg);
+	s.mounts = check_alloc(config_collect_mounts(s.config));
+	s.fip = find_fip(s.config, s.in.address);
+	s.start_limit_s = to_seconds(s.in.start_limit_us);
+	s.stop_limit_s = to_seconds(s.in.stop_limit_us);
+	derive_name(&s, s.in.name);
+	plan = make_plan(&s, argv[0]);
+	reply = message_encode(plan, &plan);
+	config_free_mounts(&s.mounts);
 	(void)config_free(s.config);
-	return json_dumpf(reply, stdout, JSON_ENSURE_ASCII) < 0 || fflush(stdout) != 0 ? EX_IOERR
-										       : EX_OK;
+	return step_reply(reply);
 }

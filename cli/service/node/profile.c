@@ -176,7 +176,7 @@ static void require_root_ownership(char *path)
 	}
 }
 
-static json_t *load_profile(const char *path)
+static json_t *read_profile_file(const char *path)
 {
 	_cleanup_free_ char *text = NULL, *copy = check_alloc(strdup(path));
 	char errmsg[PROFILE_ERRMSG_SIZE];
@@ -197,12 +197,13 @@ static json_t *load_profile(const char *path)
 	return profile;
 }
 
-static bool lists_unit(const json_t *profile, const char *unit)
+static bool lists_unit(const json_t *values, const char *unit)
 {
-	const json_t *pattern;
+	const struct profile profile = message_decode(profile, values);
+	const char *pattern;
 
-	field_each (pattern, profile, "units")
-		if (fnmatch(json_string_value(pattern), unit, FNM_NOESCAPE) == 0)
+	each_string (pattern, profile.units)
+		if (fnmatch(pattern, unit, FNM_NOESCAPE) == 0)
 			return true;
 	return false;
 }
@@ -215,7 +216,7 @@ static bool is_named_like(const char *path, const char *unit)
 	return strncmp(file, unit, n) == 0 && strcmp(unit + n, "service") == 0;
 }
 
-json_t *profile_find(const char *unit, bool by_name)
+json_t *profile_load(const char *unit, bool by_name)
 {
 	_cleanup_(globfree) glob_t files = {0};
 	char tool[PATH_MAX], shipped[PATH_MAX + 64];
@@ -227,10 +228,17 @@ json_t *profile_find(const char *unit, bool by_name)
 		(void)glob(shipped, GLOB_APPEND, NULL, &files);
 	}
 	for (size_t i = 0; i < files.gl_pathc; i++) {
-		json_auto_t *profile = load_profile(files.gl_pathv[i]);
+		json_auto_t *profile = read_profile_file(files.gl_pathv[i]);
 
 		if (by_name ? is_named_like(files.gl_pathv[i], unit) : lists_unit(profile, unit))
 			return json_incref(profile);
 	}
 	return NULL;
+}
+
+struct profile profile_find(const char *unit, bool by_name)
+{
+	json_t *values = profile_load(unit, by_name);
+
+	return message_decode(profile, values ? message_keep(values) : NULL);
 }

@@ -619,7 +619,7 @@ static struct finding *rehearse_test(struct rehearsal *r, const json_t *command,
 
 struct finding *rehearse_start(const struct standby *s, const struct manifest *manifest)
 {
-	const json_t *test = field_get_array(s->profile, "test");
+	const json_t *test = s->profile.test;
 	json_auto_t *created = json_array(), *sources = json_array();
 	struct rehearsal r = {
 		.s = s, .provided = s->provided, .created = created, .sources = sources};

@@ -55,16 +55,16 @@ static void rate_line(const struct manifest_line *line, void *userdata)
 json_t *setting_find_address(const struct standby *s, const json_t *)
 {
 	_cleanup_(manifest_free) struct manifest manifest = {0};
-	json_auto_t *listeners = application_list_listeners(s->unit);
+	const struct listening_socket_list listeners = application_list_listeners(s->unit);
 	json_auto_t *words = unit_list_start_words(s->unit);
 	struct search search = {.address = "0.0.0.0"};
 
-	if (json_array_size(listeners))
-		search.address = field_get_string(json_array_get(listeners, 0), "address");
+	if (listeners.n)
+		search.address = listeners.items[0].address;
 	for (size_t i = 0; i < json_array_size(words); i++)
-		if (strstr(json_string_value(json_array_get(words, i)), search.address))
-			return json_pack("{s:o}", "setting",
-					 json_sprintf("ExecStart= of %s", s->unit));
+		if (strstr(strings_get(words, i), search.address))
+			return message_json(address_setting,
+					    .setting = message_format("ExecStart= of %s", s->unit));
 	manifest_collect(s, &manifest);
 	manifest_for_each_line(s, &manifest.files, rate_line, &search);
 	for (size_t i = 0; !*search.text && i < manifest.files.n; i++)
@@ -72,5 +72,5 @@ json_t *setting_find_address(const struct standby *s, const json_t *)
 		    !strstr(manifest.files.files[i]->path, "/systemd/"))
 			(void)snprintf(search.text, sizeof search.text, "%s",
 				       manifest.files.files[i]->path);
-	return json_pack("{s:o}", "setting", status_string_to_json(search.text));
+	return message_json(address_setting, .setting = search.text);
 }

@@ -333,16 +333,17 @@ static bool find_port_holder(struct report *r, const json_t *owner)
 	const json_t *listener;
 
 	field_each (listener, owner, "listeners") {
-		unsigned int port = (unsigned int)field_get_int(listener, "port");
+		const struct listening_socket theirs = message_decode(listening_socket, listener);
+		unsigned int port = (unsigned int)theirs.port;
 		struct sockaddr_storage address;
 		struct port_holder holder;
 		json_auto_t *name = NULL;
 
-		if (address_parse(field_get_string(listener, "address"), &address) < 0)
+		if (address_parse(theirs.address, &address) < 0)
 			continue;
 		address_set_port(&address, (uint16_t)port);
-		if (port_find_holder(!field_get_bool(listener, "udp"), &address, &holder) < 0 ||
-		    !holder.pid || is_managed(r->s, holder.pid))
+		if (port_find_holder(!theirs.udp, &address, &holder) < 0 || !holder.pid ||
+		    is_managed(r->s, holder.pid))
 			continue;
 		name = status_string_to_json(holder.name);
 		add_finding(r,

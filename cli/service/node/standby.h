@@ -21,8 +21,8 @@
 /* What holdfastd knows about the resource of a unit. The lists end with NULL. */
 struct standby {
 	const char *unit;
-	const json_t *profile; /* or NULL */
-	const char *owner;     /* the other node on which the group is online, or "" */
+	struct profile profile;
+	const char *owner; /* the other node on which the group is online, or "" */
 	/* With `service sync --from`, the node that takes the owner's part; otherwise NULL. */
 	const char *source;
 	const char *socket, *run_directory, *state_directory, *key_file; /* of the daemon */
@@ -165,7 +165,7 @@ void generated_mark_files(const struct standby *s, const struct file_list *list)
 
 /* ---- setting.c ---- */
 
-/* The step that names the "setting", or else the file, which has the server's address; or "". */
+/* The step "find-setting". */
 json_t *setting_find_address(const struct standby *s, const json_t *input);
 
 /* ---- standby.c ---- */

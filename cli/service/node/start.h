@@ -22,11 +22,10 @@ void unit_release(const char *unit);
 /* ---- order.c ---- */
 
 /*
- * Completes the "depends" of each entry of `units`, and sorts the entries by their start. An entry
- * also has the "unit", and the index of the command's "argument" that it belongs to. `address` is
- * the floating IP, or "". Returns whether a running unit has shown that it listens on that address.
+ * Completes `depends` of each unit, and sorts the units by their start. `address` is the floating
+ * IP, or "". Returns whether a running unit has shown that it listens on that address.
  */
-bool unit_order_starts(json_t *units, const char *address);
+bool unit_order_starts(struct service_unit_list *units, const char *address);
 
 /* ---- timer.c ---- */
 

@@ -10,6 +10,12 @@
 
 #define JOURNAL_TIMEOUT_US (10 * USEC_PER_SEC)
 
+/* The parameters of the method UnitStep. */
+struct step_call {
+	const char *unit, *step, *mount_point, *run_directory;
+	const json_t *input;
+};
+
 /* Returns a time limit of a service, at most a day, or 0 for another type of unit. */
 static json_int_t get_limit_us(const char *unit, const char *property)
 {
@@ -55,7 +61,7 @@ static bool allows_private_mounts(const char *unit)
  * Before a unit is isolated, only the shares that it writes to count, because K24 will protect the
  * others. Afterwards, any share that is still writable does.
  */
-static json_t *find_leak(const char *unit)
+static const char *find_leak(const char *unit)
 {
 	json_auto_t *filters = unit_get_list(unit, SERVICE_INTERFACE, "IPEgressFilterPath");
 	enum share_policy shares = json_array_size(filters) ? SHARES_VISIBLE : SHARES_WRITTEN;
@@ -66,7 +72,7 @@ static json_t *find_leak(const char *unit)
 	if ((cgroup >= 0 || cgroup == -ENOENT) &&
 	    isolation_find_leak(cgroup, main_pid, shares, leak) == ISOLATION_OK)
 		leak[0] = '\0';
-	return status_string_to_json(leak);
+	return message_keep_text(leak);
 }
 
 static json_int_t get_timestamp_us(const char *unit, const char *property)
@@ -79,150 +85,213 @@ static json_int_t get_timestamp_us(const char *unit, const char *property)
 	return (json_int_t)us;
 }
 
-/* Returns how long systemd took to start the unit, and how long the unit has waited for a CPU. */
-static json_t *measure_start(const char *unit)
+static struct start_measurement measure_start(const char *unit)
 {
 	_cleanup_close_ int cgroup = cgroup_open_unit(unit);
 
-	return json_pack("{s:I, s:I}", "activation_us",
-			 get_timestamp_us(unit, "ActiveEnterTimestampMonotonic") -
+	return (struct start_measurement){
+		.present = true,
+		.activation_us = get_timestamp_us(unit, "ActiveEnterTimestampMonotonic") -
 				 get_timestamp_us(unit, "InactiveExitTimestampMonotonic"),
-			 "cpu_wait_us", (json_int_t)cgroup_read_cpu_wait_us(cgroup));
+		.cpu_wait_us = (json_int_t)cgroup_read_cpu_wait_us(cgroup)};
 }
 
 /* Predicts the leaks that the unit would have without the restrictions of --isolate (K26). */
-static json_t *predict_leak(const char *unit)
+static const char *predict_leak(const char *unit)
 {
 	char share[EVENT_TEXT_SIZE];
 
 	if (container_is_engine_unit(unit))
-		return json_string("it leaves its work to a container engine");
+		return "it leaves its work to a container engine";
 	if (!mounts_find_writable_shared(1, SHARES_VISIBLE, share))
-		return json_string("");
-	return status_string_to_json(share);
+		return "";
+	return message_keep_text(share);
 }
 
-static json_t *inspect_unit(const char *unit, const json_t *parameters)
+static json_t *inspect_unit(const struct step_call *call)
 {
-	json_auto_t *profile = profile_find(unit, false);
+	const char *unit = call->unit;
+	const struct profile profile = profile_find(unit, false);
+	json_auto_t *launchers = unit_list_launchers(unit);
+	const struct unit_state state = {
+		.load_state = unit_get_string(unit, UNIT_INTERFACE, "LoadState"),
+		.running = unit_is_running(unit),
+		.enabled = unit_is_enabled(unit),
+		.mounted = application_is_mount_point(call->mount_point),
+		.started_by = launchers,
+		.start_limit_us = get_limit_us(unit, "TimeoutStartUSec"),
+		.stop_limit_us = get_limit_us(unit, "TimeoutStopUSec"),
+		.allows_private_mounts = allows_private_mounts(unit),
+		.leak = find_leak(unit),
+		.predicted_leak = predict_leak(unit),
+		.no_isolation = profile.no_isolation,
+		.advice = profile.advice,
+		.start = measure_start(unit),
+		.can_claim = true,
+	};
 
-	return json_pack("{s:s, s:b, s:b, s:b, s:o, s:o, s:I, s:I, s:b, s:s, s:s, s:o, s:o, s:b}",
-			 "load_state", unit_get_string(unit, UNIT_INTERFACE, "LoadState"),
-			 "running", unit_is_running(unit), "enabled", unit_is_enabled(unit),
-			 "mounted",
-			 application_is_mount_point(field_get_string(parameters, "mount_point")),
-			 "leak", find_leak(unit), "started_by", unit_list_launchers(unit),
-			 "start_limit_us", get_limit_us(unit, "TimeoutStartUSec"), "stop_limit_us",
-			 get_limit_us(unit, "TimeoutStopUSec"), "allows_private_mounts",
-			 allows_private_mounts(unit), "no_isolation",
-			 field_get_string(profile, "no_isolation"), "advice",
-			 field_get_string(profile, "advice"), "start", measure_start(unit),
-			 "predicted_leak", predict_leak(unit), "can_claim", true);
+	return message_encode(unit_state, &state);
 }
 
-/* Calls systemctl, because only systemctl also handles init scripts. */
-static json_t *change_unit(const char *unit, const char *verb, bool alone)
+/* Calls systemctl, because only systemctl also handles init scripts. The step is the verb. */
+static json_t *change_unit(const struct step_call *call)
 {
-	json_auto_t *command = json_pack(
-		"[s, s, s, s, s]", "/bin/systemctl",
-		alone ? "--job-mode=ignore-dependencies" : "--job-mode=replace", verb, "--", unit);
+	const struct unit_change change = message_decode(unit_change, call->input);
+	const char *mode = change.alone ? "--job-mode=ignore-dependencies" : "--job-mode=replace";
+	json_auto_t *command =
+		json_pack("[s, s, s, s, s]", "/bin/systemctl", mode, call->step, "--", call->unit);
 	_cleanup_free_ char *output = NULL;
 	bool done = application_run(command, NULL, 0, true, &output);
 
 	output[strcspn(output, "\n")] = '\0';
-	return json_pack("{s:b, s:o}", "done", done, "error", status_string_to_json(output));
+	return message_json(change_result, .done = done, .error = output);
 }
 
-static json_t *read_journal(const char *unit, json_int_t seconds)
+static json_t *claim_unit(const struct step_call *call)
 {
-	json_auto_t *command =
-		json_pack("[s, s, s, s, s, s, o]", "/bin/journalctl", "--quiet", "--output=cat",
-			  "--lines=8", "--unit", unit, json_sprintf("--since=-%ds", (int)seconds));
+	unit_claim(call->unit, call->run_directory);
+	return message_json(change_result, .done = true);
+}
+
+static json_t *release_unit(const struct step_call *call)
+{
+	unit_release(call->unit);
+	return message_json(change_result, .done = true);
+}
+
+static json_t *read_journal(const struct step_call *call)
+{
+	const struct journal_request request = message_decode(journal_request, call->input);
+	json_auto_t *command = json_pack("[s, s, s, s, s, s, o]", "/bin/journalctl", "--quiet",
+					 "--output=cat", "--lines=8", "--unit", call->unit,
+					 json_sprintf("--since=-%ds", (int)request.seconds));
+	json_auto_t *lines = json_array();
 	_cleanup_free_ char *output = NULL;
-	json_t *lines = json_array();
 	char *line;
 
 	(void)application_run(command, NULL, JOURNAL_TIMEOUT_US, false, &output);
 	for (char *rest = output; (line = strsep(&rest, "\n")) && json_array_size(lines) < 16;) {
 		line[strnlen(line, 300)] = '\0';
 		if (*line)
-			(void)json_array_append_new(lines, status_string_to_json(line));
+			strings_append(lines, line);
 	}
-	return json_pack("{s:s, s:o}", "result", unit_get_string(unit, SERVICE_INTERFACE, "Result"),
-			 "lines", lines);
+	return message_json(journal_excerpt, .lines = lines,
+			    .result = unit_get_string(call->unit, SERVICE_INTERFACE, "Result"));
 }
 
-static json_t *find_data(const char *unit, const json_t *profile, const json_t *input)
+static json_t *find_data(const struct step_call *call)
 {
-	struct application_data data = application_find_data(unit, profile, input);
+	const struct data_request request = message_decode(data_request, call->input);
+	const struct profile profile = profile_find(call->unit, false);
+	struct data_report report = application_find_data(call->unit, &profile, &request);
 
-	return json_pack("{s:o, s:o, s:o, s:b, s:o*}", "data", data.found, "used", data.used,
-			 "writable", data.writable, "runs_as_root", data.runs_as_root,
-			 "restart_policy", container_find_restart_policy(unit));
+	report.restart_policy = container_find_restart_policy(call->unit);
+	return message_encode(data_report, &report);
 }
 
-static json_t *describe_profile(const json_t *profile)
+static json_t *find_check(const struct step_call *call)
 {
-	return json_pack("{s:s, s:s, s:s}", "limits", field_get_string(profile, "limits"),
-			 "unsynced", field_get_string(profile, "unsynced"), "mount_options",
-			 field_get_string(profile, "mount_options"));
+	const struct check_request request = message_decode(check_request, call->input);
+	const struct profile profile = profile_find(call->unit, false);
+	const struct check_report report = application_find_check(call->unit, &profile, &request);
+
+	return message_encode(check_report, &report);
 }
 
-/* "saw_listener" is true if a unit listens on the floating IP, which may be "". */
-static json_t *resolve_units(const json_t *input)
+static json_t *describe_profile(const struct step_call *call)
 {
-	json_t *resolved = check_alloc(unit_resolve(field_get_array(input, "units")));
-	bool saw_listener = unit_order_starts(json_object_get(resolved, "units"),
-					      field_get_string(input, "address"));
+	const struct profile profile = profile_find(call->unit, false);
 
-	(void)json_object_set_new(resolved, "saw_listener", json_boolean(saw_listener));
-	return resolved;
+	return message_json(profile, .limits = profile.limits, .unsynced = profile.unsynced,
+			    .mount_options = profile.mount_options);
 }
 
+static json_t *resolve_units(const struct step_call *call)
+{
+	const struct resolve_request request = message_decode(resolve_request, call->input);
+	struct resolution resolved;
+
+	if (!json_array_size(request.units))
+		return NULL;
+	resolved = unit_resolve(request.units);
+	resolved.saw_listener = unit_order_starts(&resolved.units, request.address);
+	return message_encode(resolution, &resolved);
+}
+
+static json_t *survey_files(const struct step_call *call)
+{
+	const struct storage_request request = message_decode(storage_request, call->input);
+	const struct file_survey survey =
+		application_survey_files(call->unit, call->mount_point, request.paths);
+
+	return message_encode(file_survey, &survey);
+}
+
+static json_t *resolve_accounts(const struct step_call *call)
+{
+	const struct storage_request request = message_decode(storage_request, call->input);
+	json_auto_t *ids = application_resolve_accounts(request.accounts);
+
+	return message_json(account_ids, .ids = ids);
+}
+
+static json_t *search_disk(const struct step_call *call)
+{
+	const struct storage_request request = message_decode(storage_request, call->input);
+	bool found = application_search_disk(call->mount_point, request.device, request.files);
+
+	return message_json(disk_search, .found = found);
+}
+
+static json_t *settle_unit(const struct step_call *call)
+{
+	return application_settle(call->unit);
+}
+
+static json_t *describe_timer(const struct step_call *call)
+{
+	return json_pack("{s:I}", "stamp_us", (json_int_t)timer_read_stamp_us(call->unit));
+}
+
+/* Returns NULL if the step or its input is invalid. */
 static json_t *run_step(const json_t *parameters)
 {
-	const char *unit = field_get_string(parameters, "unit");
-	const char *step = field_get_string(parameters, "step");
-	const char *mount_point = field_get_string(parameters, "mount_point");
-	const json_t *input = field_get_object(parameters, "input");
-	json_auto_t *profile = NULL;
+	static const struct {
+		const char *name;
+		json_t *(*run)(const struct step_call *call);
+	} steps[] = {
+		{"resolve", resolve_units},
+		{"inspect", inspect_unit},
+		{"describe-profile", describe_profile},
+		{"find-data", find_data},
+		{"find-check", find_check},
+		{"survey-files", survey_files},
+		{"resolve-accounts", resolve_accounts},
+		{"search-disk", search_disk},
+		{"journal", read_journal},
+		{"settle", settle_unit},
+		{"describe-timer", describe_timer},
+		{"start", change_unit},
+		{"stop", change_unit},
+		{"enable", change_unit},
+		{"disable", change_unit},
+		{"claim", claim_unit},
+		{"release", release_unit},
+	};
+	const struct step_call call = {
+		.unit = field_get_string(parameters, "unit"),
+		.step = field_get_string(parameters, "step"),
+		.mount_point = field_get_string(parameters, "mount_point"),
+		.run_directory = field_get_string(parameters, "run_directory"),
+		.input = field_get_object(parameters, "input"),
+	};
 
-	if (strcmp(step, "resolve") == 0 && json_array_size(field_get_array(input, "units")))
-		return resolve_units(input);
-	if (strcmp(step, "inspect") == 0)
-		return inspect_unit(unit, parameters);
-	if (strcmp(step, "survey-files") == 0)
-		return application_survey_files(unit, mount_point, input);
-	if (strcmp(step, "resolve-accounts") == 0)
-		return application_resolve_accounts(input);
-	if (strcmp(step, "search-disk") == 0)
-		return application_search_disk(mount_point, input);
-	if (strcmp(step, "settle") == 0)
-		return application_settle(unit);
-	if (strcmp(step, "journal") == 0)
-		return read_journal(unit, field_get_int(input, "seconds"));
-	if (strcmp(step, "start") == 0 || strcmp(step, "stop") == 0 ||
-	    strcmp(step, "enable") == 0 || strcmp(step, "disable") == 0)
-		return change_unit(unit, step, field_get_bool(input, "alone"));
-	if (strcmp(step, "claim") == 0) {
-		unit_claim(unit, field_get_string(parameters, "run_directory"));
-		return json_pack("{s:b}", "done", true);
-	}
-	if (strcmp(step, "release") == 0) {
-		unit_release(unit);
-		return json_pack("{s:b}", "done", true);
-	}
-	if (strcmp(step, "describe-timer") == 0)
-		return json_pack("{s:I}", "stamp_us", (json_int_t)timer_read_stamp_us(unit));
-	if (standby_has_step(step))
-		return standby_run_step(unit, step, parameters);
-	profile = profile_find(unit, false);
-	if (strcmp(step, "describe-profile") == 0)
-		return describe_profile(profile);
-	if (strcmp(step, "find-data") == 0)
-		return find_data(unit, profile, input);
-	return strcmp(step, "find-check") == 0 ? application_find_check(unit, profile, input)
-					       : migrate_run_step(unit, step, input);
+	for (size_t i = 0; i < sizeof steps / sizeof *steps; i++)
+		if (strcmp(call.step, steps[i].name) == 0)
+			return steps[i].run(&call);
+	if (standby_has_step(call.step))
+		return standby_run_step(call.unit, call.step, parameters);
+	return migrate_run_step(call.unit, call.step, call.input);
 }
 
 int unit_step_main(int argc, char **)

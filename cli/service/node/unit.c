@@ -9,10 +9,6 @@
 
 #define OUTPUT_MAX (256 * 1024)
 
-#define each_name(name, array)                                                                 \
-	for (size_t name##_i = 0; (name = json_string_value(json_array_get(array, name##_i))); \
-	     name##_i++)
-
 sd_bus *unit_get_bus(void)
 {
 	static sd_bus *bus;
@@ -25,14 +21,10 @@ sd_bus *unit_get_bus(void)
 /* Frees `text`, and returns a copy that lasts as long as this short-lived process. */
 static const char *keep_string(char *text)
 {
-	static json_t *kept;
-	json_t *copy = check_alloc(json_string_nocheck(text ?: ""));
+	const char *copy = message_keep_text(text);
 
 	free(text);
-	kept = kept ?: json_array();
-	if (json_array_append_new(kept, copy) < 0)
-		(void)check_alloc(NULL);
-	return json_string_value(copy);
+	return copy;
 }
 
 const char *unit_get_path(const char *unit)
@@ -90,7 +82,7 @@ json_t *unit_get_list(const char *unit, const char *interface, const char *prope
 				     property, NULL, &words) < 0)
 		step_fail("systemd has refused a request about %s", unit);
 	for (char **word = words; word && *word; word++) {
-		(void)json_array_append_new(list, status_string_to_json(*word));
+		strings_append(list, *word);
 		free(*word);
 	}
 	free(words);
@@ -126,11 +118,8 @@ static json_t *merge_lists(const char *unit, const char *const *properties)
 
 	for (; *properties; properties++) {
 		json_auto_t *list = unit_get_list(unit, UNIT_INTERFACE, *properties);
-		const char *other;
 
-		each_name (other, list)
-			if (!string_array_contains(all, other))
-				(void)json_array_append_new(all, json_string(other));
+		strings_add_all(all, list);
 	}
 	return all;
 }
@@ -208,7 +197,7 @@ json_t *unit_list_start_words(const char *unit)
 
 		for (char *rest = copy; (word = strsep(&rest, is_script ? " \t\n;" : ""));)
 			if (*word)
-				(void)json_array_append_new(words, json_string(word));
+				strings_append(words, word);
 		is_script = strcmp(text, "-c") == 0 || strcmp(text, "-ec") == 0;
 	}
 	return words;
@@ -236,9 +225,9 @@ json_t *unit_list_launchers(const char *unit)
 	json_t *launchers = get_dependencies(unit, "TriggeredBy");
 	const char *other;
 
-	each_name (other, users)
+	each_string (other, users)
 		if (unit_has_suffix(other, ".target") || unit_is_enabled(other))
-			(void)json_array_append_new(launchers, json_string(other));
+			strings_append(launchers, other);
 	return launchers;
 }
 
@@ -257,15 +246,11 @@ static bool is_oneshot(const char *unit)
 /* A unit that stays active after its exit only prepares something, unless it is an init script. */
 static bool is_server(const char *unit)
 {
-	int remains = 0;
-
 	if (!unit_has_suffix(unit, ".service") || !property_is(unit, "LoadState", "loaded"))
 		return false;
-	(void)sd_bus_get_property_trivial(unit_get_bus(), MANAGER_NAME, unit_get_path(unit),
-					  SERVICE_INTERFACE, "RemainAfterExit", NULL, 'b',
-					  &remains);
-	return remains ? strcmp(unit_get_string(unit, SERVICE_INTERFACE, "Type"), "forking") == 0
-		       : !is_oneshot(unit);
+	if (unit_get_bool(unit, "RemainAfterExit"))
+		return strcmp(unit_get_string(unit, SERVICE_INTERFACE, "Type"), "forking") == 0;
+	return !is_oneshot(unit);
 }
 
 static bool has_no_work_of_its_own(const char *unit)
@@ -289,92 +274,94 @@ static bool is_worker_of(const char *unit, const char *other)
 	       has_no_work_of_its_own(unit);
 }
 
-struct resolution {
-	json_t *named, *seen, *done; /* arrays of names; `done` has those of `units` */
-	json_t *units, *umbrellas, *shared;
-	json_int_t argument; /* the index of the named unit that is being visited */
+struct walk {
+	json_t *named, *seen, *done; /* arrays of names; `done` has those of found.units */
+	json_int_t argument;	     /* the index of the named unit that is being visited */
+	struct resolution found;
 };
 
 /* Appends the workers of `unit`, and then the unit itself unless it is an umbrella. */
-static void visit_unit(struct resolution *r, const char *unit) /* NOLINT(misc-no-recursion) */
+static void visit_unit(struct walk *r, const char *unit) /* NOLINT(misc-no-recursion) */
 {
 	json_auto_t *started = get_dependencies(unit, "Requires", "BindsTo", "Wants");
 	json_auto_t *required = get_dependencies(unit, "Requires", "BindsTo");
-	json_auto_t *depends = json_array();
+	json_t *depends = message_keep(json_array());
 	const char *other;
 
 	if (string_array_contains(r->seen, unit))
 		return;
-	(void)json_array_append_new(r->seen, json_string(unit));
-	each_name (other, started) {
+	strings_append(r->seen, unit);
+	each_string (other, started) {
 		if (string_array_contains(r->named, other) || is_worker_of(unit, other))
 			visit_unit(r, other);
 		if (string_array_contains(r->done, other))
-			(void)json_array_append_new(depends, json_string(other));
+			strings_append(depends, other);
 		else if (string_array_contains(required, other) && is_server(other) &&
-			 !string_array_contains(r->seen, other) &&
-			 !string_array_contains(r->shared, other))
-			(void)json_array_append_new(r->shared, json_string(other));
+			 !string_array_contains(r->seen, other))
+			strings_add(r->found.shared, other);
 	}
 	if (json_array_size(depends) && has_no_work_of_its_own(unit)) {
-		(void)json_array_append_new(r->umbrellas, json_string(unit));
+		strings_append(r->found.umbrellas, unit);
 		return;
 	}
-	(void)json_array_append_new(r->done, json_string(unit));
-	(void)json_array_append_new(r->units, json_pack("{s:s, s:O, s:I}", "unit", unit, "depends",
-							depends, "argument", r->argument));
+	strings_append(r->done, unit);
+	list_append(r->found.units, (struct service_unit){.unit = message_keep_text(unit),
+							  .depends = depends,
+							  .argument = r->argument});
 }
 
 /* The umbrella of a worker that was named itself is disabled too, unless others still need it. */
-static void add_umbrellas_of(struct resolution *r, const char *unit)
+static void add_umbrellas_of(struct walk *r, const char *unit)
 {
 	json_auto_t *wholes = get_dependencies(unit, "PartOf");
 	const char *whole, *other;
 
-	each_name (whole, wholes) {
+	each_string (whole, wholes) {
 		json_auto_t *started = get_dependencies(whole, "Requires", "BindsTo", "Wants");
 		bool ours = string_array_contains(started, unit) && has_no_work_of_its_own(whole);
 
-		each_name (other, started)
+		each_string (other, started)
 			ours &= string_array_contains(r->done, other) ||
 				!is_worker_of(whole, other);
-		if (ours && !string_array_contains(r->umbrellas, whole))
-			(void)json_array_append_new(r->umbrellas, json_string(whole));
+		if (ours)
+			strings_add(r->found.umbrellas, whole);
 	}
 }
 
 /* `systemctl disable` removes a unit's aliases, so the name of a profile counts as one too. */
 static const char *resolve_alias(const char *name)
 {
-	json_auto_t *profile =
-		property_is(name, "LoadState", "not-found") ? profile_find(name, true) : NULL;
-	const json_t *unit;
+	const json_t *units = NULL;
+	const char *unit;
 
-	field_each (unit, profile, "units")
-		if (!strpbrk(json_string_value(unit), "*?[") &&
-		    property_is(json_string_value(unit), "LoadState", "loaded"))
-			return unit_get_string(json_string_value(unit), UNIT_INTERFACE, "Id");
+	if (property_is(name, "LoadState", "not-found"))
+		units = profile_find(name, true).units;
+	each_string (unit, units)
+		if (!strpbrk(unit, "*?[") && property_is(unit, "LoadState", "loaded"))
+			return unit_get_string(unit, UNIT_INTERFACE, "Id");
 	return unit_get_string(name, UNIT_INTERFACE, "Id");
 }
 
-json_t *unit_resolve(const json_t *names)
+struct resolution unit_resolve(const json_t *names)
 {
 	json_auto_t *named = json_array(), *seen = json_array(), *done = json_array();
-	struct resolution r = {named, seen, done, json_array(), json_array(), json_array(), 0};
-	json_t *main_unit = NULL;
+	struct walk r = {
+		.named = named, .seen = seen, .done = done, .found = message_empty(resolution)};
 	const char *unit;
 
-	each_name (unit, names)
-		(void)json_array_append_new(named, json_string(resolve_alias(unit)));
-	each_name (unit, named) {
+	r.found.umbrellas = message_keep(json_array());
+	r.found.shared = message_keep(json_array());
+	each_string (unit, names)
+		strings_append(named, resolve_alias(unit));
+	each_string (unit, named) {
 		r.argument = (json_int_t)unit_i;
 		visit_unit(&r, unit);
-		main_unit = main_unit ?: json_array_get(done, json_array_size(done) - 1);
+		if (!*r.found.main && r.found.units.n)
+			r.found.main = r.found.units.items[r.found.units.n - 1].unit;
 	}
-	each_name (unit, done)
+	each_string (unit, done)
 		add_umbrellas_of(&r, unit);
-	return json_pack("{s:o, s:O, s:o, s:o}", "units", r.units, "main", main_unit, "umbrellas",
-			 r.umbrellas, "shared", r.shared);
+	return r.found;
 }
 
 /* ---- commands ---- */
@@ -392,7 +379,7 @@ bool application_run(const json_t *command, const char *user, uint64_t timeout_u
 	struct proc_result end;
 	const char *word;
 
-	each_name (word, command)
+	each_string (word, command)
 		argv[word_i] = (char *)(uintptr_t)word;
 	end = proc_run_and_wait(&program, &output);
 	if (!output.n && with_errors)

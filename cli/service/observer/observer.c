@@ -33,16 +33,19 @@ static struct observed_service *find_service(const struct observer *o, uint64_t 
 /* Profiles are read at most once in each round, and only if a file needs them. */
 static enum write_kind classify(struct observed_service *service, const char *file)
 {
-	if (!service->profile)
-		service->profile = profile_find(service->unit, false) ?: check_alloc(json_object());
+	if (!service->profile_values) {
+		service->profile_values =
+			profile_load(service->unit, false) ?: check_alloc(json_object());
+		service->profile = message_decode(profile, service->profile_values);
+	}
 	return rules_classify(service, file);
 }
 
 static void forget_profiles(const struct observer *o)
 {
 	for (size_t i = 0; i < o->n_services; i++) {
-		json_decref(o->services[i].profile);
-		o->services[i].profile = NULL;
+		json_decref(o->services[i].profile_values);
+		o->services[i].profile_values = NULL;
 	}
 }
 

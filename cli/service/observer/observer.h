@@ -20,7 +20,8 @@ struct observed_service {
 	const char *resource, *unit;
 	/* The mount points of its group, and the directories that were accepted as local. */
 	const json_t *exempt;
-	json_t *profile; /* an empty object if it has none; NULL until it is needed; owned */
+	json_t *profile_values; /* owned; NULL until the profile is needed */
+	struct profile profile; /* points into those values */
 };
 
 /* ---- tracer.c ---- */

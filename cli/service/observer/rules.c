@@ -70,9 +70,9 @@ enum write_kind rules_classify(const struct observed_service *service, const cha
 {
 	if (rules_is_exempt(service, file))
 		return WRITE_HARMLESS;
-	if (profile_lists_path(service->profile, "data", file))
+	if (application_is_listed(file, service->profile.data))
 		return WRITE_DATA;
-	if (profile_lists_path(service->profile, "caches", file) ||
+	if (application_is_listed(file, service->profile.caches) ||
 	    application_is_log_or_runtime_file(file) || application_is_system_state(file))
 		return WRITE_HARMLESS;
 	if (application_looks_disposable(file) || is_state_of_podman(file))
