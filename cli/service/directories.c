@@ -351,20 +351,28 @@ static void check_source(const struct service *s)
 }
 
 /* After a failover, the data that the status reports are on a node that is now a standby. */
-static void check_owner_has_data(const struct service *s)
+static void check_files_of_standby(const struct service *s, const struct data_directory *d,
+				   size_t node)
 {
 	const struct migration *m = s->migration;
+	const char *owner = m->nodes[m->source], *standby = m->nodes[node];
+	bool owner_has_files = d->contents[m->source].files > 0;
 
-	for (const struct data_directory *d = m->directories; d < m->directories + m->n_directories;
-	     d++)
-		for (size_t i = 0; i < m->n_nodes; i++)
-			if (!d->complete && !d->contents[m->source].files && d->contents[i].files)
-				service_refuse(s,
-					       "%s has no files on %s, but has some on %s. To use "
-					       "those, first run: holdfast group move %s %s. To "
-					       "begin without them, add --from %s",
-					       d->path, m->nodes[m->source], m->nodes[i],
-					       s->plan.group, m->nodes[i], m->nodes[m->source]);
+	if (d->complete || node == m->source || !d->contents[node].files)
+		return;
+	if (!owner_has_files || m->only_named)
+		service_refuse(s,
+			       "%s has %s on %s, and some on %s. To use those, first run: "
+			       "holdfast group move %s %s. To do without them, add --from %s",
+			       d->path, owner_has_files ? "files" : "no files", owner, standby,
+			       s->plan.group, standby, owner);
+}
+
+static void check_owner_has_data(const struct service *s)
+{
+	for (size_t i = 0; i < s->migration->n_directories; i++)
+		for (size_t node = 0; node < s->migration->n_nodes; node++)
+			check_files_of_standby(s, &s->migration->directories[i], node);
 }
 
 /* ---- the storage ---- */

@@ -72,7 +72,7 @@ class Service:
     def list_reported(self):
         """Returns the commands with which the status offers to move data, by directory."""
         reasons = '\n'.join(self.c.status(self.owner)['verdict']['reasons'])
-        found = re.findall(r'(holdfast service add \S+ --data (\S+));', reasons)
+        found = re.findall(r'(holdfast service add \S+ --data (\S+) --from \S+);', reasons)
         return {directory: command for command, directory in found}
 
     def follow(self, commands, options=''):
@@ -256,7 +256,7 @@ def test_data_are_found_without_the_profile(pair, name):
     report(f'{name}: reported {sorted(reported)}, mentioned {sorted(mentioned)}')
     # Only the administrator can know whether the application needs what it keeps in a cache.
     needed = [path for path in mentioned if path in s.app.data and path.startswith('/var/cache/')]
-    advice = [f'holdfast service add {s.group} --data {path}' for path in needed]
+    advice = [f'holdfast service add {s.group} --data {path} --from {s.owner}' for path in needed]
     s.follow([*reported.values(), *advice], '' if options else f'--disk {DISK}')
     s.move()
 

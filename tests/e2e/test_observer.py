@@ -95,7 +95,7 @@ def test_upload_is_reported_until_it_is_accepted(c):
     c.run('n1', 'pkill -STOP -f "holdfast-tool [o]bserve"')
     pid = c.main_pid('n2')
     remedy = c.problem('n3', 'data-unprotected')['remedy']
-    assert f'holdfast service add app.service --data {uploads};' in remedy, remedy
+    assert f'holdfast service add app.service --data {uploads} --from n1;' in remedy, remedy
     c.run('n2', re.search('accept that: (.*)', remedy)[1])
     c.wait('the acceptance', lambda: not c.reported())
     assert c.main_pid('n2') == pid

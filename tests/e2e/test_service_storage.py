@@ -96,7 +96,9 @@ def test_directory_is_added_later(c):
     move(c, 'n1')
     late = 'holdfast service add writer --yes --data /var/late/deep'
     c.refuses(late, 'has no storage yet')
-    c.run('n3', f'holdfast service add app --yes --data /srv/app --disk {DISK}')
+    first = f'holdfast service add app --yes --data /srv/app --disk {DISK}'
+    c.refuses(first, '/srv/app has files on n1, and some on n2')
+    c.run('n3', f'{first} --from n1')
     move(c, 'n1')
 
     def count_stops(node):
@@ -151,7 +153,7 @@ def test_other_service_of_the_group_waits_for_the_directory(c):
     for add in ADD, ADD.replace('app', 'other'):
         c.run('n1', f'{add} --isolate --yes --check none --local-data=/srv/app')
     move(c, 'n1')
-    c.run('n1', f'holdfast service add app --yes --data /srv/app --disk {DISK}')
+    c.run('n1', f'holdfast service add app --yes --data /srv/app --disk {DISK} --from n1')
     c.run('n1', 'test /proc/$(systemctl show --value -p MainPID other)/cwd -ef /srv/app')
     c.run('n1', 'holdfast service remove app --yes')
 

@@ -820,6 +820,18 @@ TEST(empty_directory_of_the_owner_hides_no_data_of_a_standby, setup, teardown)
 	(void)replicate_from("n2", APPLIED);
 }
 
+/* The status may have reported the files of n1 before a failover. */
+TEST(directory_that_two_nodes_have_written_is_added_only_with_its_source, setup, teardown)
+{
+	shell_in_scratch("echo other >n2/data/table");
+	w->is_protected = true;
+	w->owner = "n2";
+	w->more_data = DIRECTORY;
+	assert_has(replicate(CLI_FAILED), "has files on n2, and some on n1");
+	assert_int_equal(w->passes, 0);
+	(void)replicate_from("n2", APPLIED);
+}
+
 TEST(missing_or_emptied_directory_is_not_taken_for_the_data, setup, teardown)
 {
 	shell_in_scratch("mv n1/data n1/data" ORIGINAL_SUFFIX);

@@ -929,16 +929,17 @@ static void check_unprotected_directory(const struct health_input *input,
 	static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 				    "0123456789/._-@:+";
 	const char *quote = data->directory[strspn(data->directory, plain)] ? "'" : "";
-	const char *group = input->groups[data->group].name;
+	const char *group = input->groups[data->group].name, *node = input->nodes[data->node].name;
 	char message[HEALTH_TEXT_SIZE], word[HEALTH_TEXT_SIZE], text[4 * HEALTH_TEXT_SIZE];
 
 	health_format(word, "%s%s%s", quote, data->directory, quote);
 	health_format(message, "group %s has data in %s on %s, which stay behind when it moves",
-		      group, word, input->nodes[data->node].name);
-	(void)snprintf(text, sizeof text,
-		       "%s\nTo move them to its storage: holdfast service add %s --data %s; to "
-		       "accept that: holdfast service add %s --local-data=%s",
-		       message, data->unit, word, data->unit, word);
+		      group, word, node);
+	(void)snprintf(
+		text, sizeof text,
+		"%s\nTo move them to its storage: holdfast service add %s --data %s --from %s; "
+		"to accept that: holdfast service add %s --local-data=%s",
+		message, data->unit, word, node, data->unit, word);
 	if (strlen(text) + 1 >= HEALTH_TEXT_SIZE)
 		(void)snprintf(text, sizeof text,
 			       "%s\nRun 'holdfast service add %s' with --data DIR to move them, or "
