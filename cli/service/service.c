@@ -184,7 +184,7 @@ static void print_plan(const struct service *s, FILE *out)
 		{"clone", "none is needed; it runs on all nodes, and only the address moves"},
 		{"none", "none; nothing prevents a second instance"}};
 	bool clone = service_is_clone(s);
-	const char *shared;
+	const char *shared, *timer;
 
 	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
 		if (strcmp(s->plan.protection, texts[i][0]) == 0)
@@ -210,6 +210,11 @@ static void print_plan(const struct service *s, FILE *out)
 			text_printf(out, "%s will move with it.\n", entry->unit);
 	each_string (shared, s->resolved.shared)
 		text_printf(out, "It requires %s, which will not move with it.\n", shared);
+	each_string (timer, s->omitted_timers)
+		text_printf(out,
+			    "Holdfast will not manage %s, whose job may also run on a standby.\n"
+			    "See \"Timers and other jobs\" in the service guide.\n",
+			    timer);
 	service_print_data(s, out);
 	if (s->migration)
 		service_print_migration(s, out);

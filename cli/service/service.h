@@ -38,9 +38,10 @@ struct service {
 	char name[SERVICE_UNIT_SIZE]; /* the first unit as the administrator has named it */
 	const char *unit;	      /* the unit that does the work for that name */
 	struct resolution resolved;
-	const char *old_text;	 /* the configuration from which the plan was made */
-	const char *new_text;	 /* the configuration with the service; NULL before that */
-	const char *mount_point; /* of --mount-point, or NULL */
+	const json_t *omitted_timers; /* that a plan has removed from resolved.units, or NULL */
+	const char *old_text;	      /* the configuration from which the plan was made */
+	const char *new_text;	      /* the configuration with the service; NULL before that */
+	const char *mount_point;      /* of --mount-point, or NULL */
 	struct plan_request request;
 	struct plan plan;
 	struct health_check check; /* the protocol and port of --check, if present */

@@ -103,6 +103,10 @@ void service_make_plan(struct service *s, const char *subcommand)
 	s->request.units = s->resolved.units;
 	input = message_encode(plan_request, &s->request);
 	s->plan = message_decode(plan, tool_run_and_parse_json(s->cli, argv, input));
+	if (json_array_size(s->plan.omitted_timers)) {
+		s->omitted_timers = s->plan.omitted_timers;
+		s->resolved.units = s->plan.kept_units;
+	}
 }
 
 const char *service_find_resource(const struct service *s, const char *unit)

@@ -125,6 +125,17 @@ def test_timer_runs_once_for_each_period(c):
     c.wait_for('n2', 'test -s /var/runs')
 
 
+def test_timer_of_an_isolated_service_is_left_out(use_cluster):
+    c = use_cluster(Hosts(3)).up().create_cluster(CLUSTER)
+    c.install_unit('Type=oneshot\nExecStart=true', 'job')
+    timer = '[Unit]\nPartOf=app.service\n[Timer]\nOnCalendar=daily\n'
+    c.write_on_hosts(f'{UNITS}/job.timer', timer)
+    c.install_unit(f'ExecStart={SERVER} 8080\n[Unit]\nWants=job.timer')
+    assert 'will not manage job.timer' in c.run('n1', f'{ADD} --isolate --yes')
+    move(c, 'n2')
+    c.expect_answer(ADDRESS, 'n2')
+
+
 def test_dependency_does_not_start_the_service_on_a_standby(c):
     """Field case data-9."""
 

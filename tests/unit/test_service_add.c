@@ -64,6 +64,7 @@ static json_t *run_tool(const char *subcommand, const char *text, const char *fi
 #define WITH_WATCHDOG WITH_WITNESS "agent = { watchdog = { device = \"/dev/watchdog\"; }; };\n"
 #define ADDRESS	      "'address': '10.0.0.100/24'"
 #define DISK	      "'disk': '/dev/disk/by-id/wwn-1', 'mount_point': '/srv/data'"
+#define BINDS	      "'disk': '/dev/disk/by-id/wwn-1', 'binds': ['/var/lib/a-b', '/srv/c']"
 
 /* Returns the planned configuration, or the name and the message of the error. */
 static const char *plan(const char *subcommand, const char *text, const char *fields)
@@ -94,6 +95,27 @@ TEST(accepted_directories_are_added_to_the_earlier_ones)
 	text = plan("add-service", text, "'local_directories': ['/srv/b c', '/srv/a']");
 	assert_has(text, "local_directories = [ \"/srv/a\", \"/srv/b c\" ];");
 	assert_has(plan("add-service", text, "'local_directories': ['/srv/a/../b']"), "NotChanged");
+}
+
+#define WITH_TIMER(optional)                                                    \
+	ADDRESS ", 'units': [{'unit': 'job.timer', 'optional': " optional "}, " \
+		"{'unit': '" UNIT "', 'depends': ['job.timer']}]"
+
+TEST(timer_that_was_not_named_does_not_prevent_isolation)
+{
+	json_auto_t *offered = run_tool("add-service", WITH_WITNESS, WITH_TIMER("true"));
+	const char *text =
+		plan("add-service", WITH_WITNESS, WITH_TIMER("true") ", 'isolate': true");
+
+	assert_true(message_decode(plan, offered).needs_isolation);
+	assert_string_equal(strings_get(message_decode(plan, offered).omitted_timers, 0),
+			    "job.timer");
+	assert_has(text, "depends = [ \"hf-test-ip\" ];");
+	assert_lacks(text, "job.timer");
+	assert_has(plan("add-service", text, WITH_TIMER("true") ", " BINDS), "hf-test-dir2");
+	assert_has(plan("add-service", WITH_WATCHDOG, WITH_TIMER("true")), "job.timer");
+	assert_has(plan("add-service", WITH_WITNESS, WITH_TIMER("false") ", 'isolate': true"),
+		   "cannot be isolated");
 }
 
 TEST(service_that_must_run_only_once_needs_more_than_an_arbiter)
@@ -136,7 +158,6 @@ TEST(removal_keeps_the_resources_that_the_administrator_has_added)
 	"storage = { volume_group = \"vg\"; };\n"     \
 	"managed = { uuid = \"0\"; last_id = 1; };\n" \
 	"volumes = ( { name = \"v\"; id = 1; size = \"8MiB\"; nodes = [ \"n1\", \"n2\" ]; } );\n"
-#define BINDS "'disk': '/dev/disk/by-id/wwn-1', 'binds': ['/var/lib/a-b', '/srv/c']"
 
 TEST(directories_are_bound_from_one_disk)
 {

@@ -87,6 +87,7 @@ MESSAGE(service_unit)
 FIELD(service_unit, TEXT, unit)
 FIELD(service_unit, STRINGS, depends) /* the units of the service that start directly before it */
 FIELD(service_unit, NUMBER, argument) /* the index of the named unit to which it belongs */
+FIELD(service_unit, FLAG, optional) /* a timer that the administrator has not named */
 END
 
 MESSAGE(resolution)
@@ -355,6 +356,8 @@ FIELD(plan, TEXT, text) /* the new configuration */
 FIELD(plan, TEXT, group)
 FIELD(plan, TEXT, resource) /* of the main unit */
 LIST(plan, planned_unit, resources)
+FIELD(plan, STRINGS, omitted_timers) /* optional units that get no resource */
+LIST(plan, service_unit, kept_units) /* the other units of the request */
 FIELD(plan, TEXT, monitor) /* of --check URL */
 FIELD(plan, TEXT, stem) /* with which the names of the service's objects begin */
 FIELD(plan, STRINGS, nodes) /* that can run the group */

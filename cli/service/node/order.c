@@ -18,7 +18,7 @@
 struct ordered_unit {
 	const char *name;
 	json_int_t argument;
-	bool is_timer;
+	bool is_timer, optional;
 	uint32_t depends; /* the set of the units that start directly before this one */
 	uint32_t follows; /* likewise, and those that start before them */
 };
@@ -90,7 +90,8 @@ static struct service_unit describe_unit(const struct order *o, const struct ord
 	for (size_t i = 0; i < o->n; i++)
 		if (unit->depends & 1U << i)
 			strings_append(depends, o->units[i].name);
-	return (struct service_unit){.unit = unit->name, .depends = depends};
+	return (struct service_unit){
+		.unit = unit->name, .depends = depends, .optional = unit->optional};
 }
 
 /* A unit follows more units than any unit that it follows, so that number gives a valid order. */
@@ -112,6 +113,7 @@ bool unit_order_starts(struct service_unit_list *units, const char *address)
 	for (size_t i = 0; i < o.n; i++) {
 		o.units[i].name = units->items[i].unit;
 		o.units[i].argument = units->items[i].argument;
+		o.units[i].optional = units->items[i].optional;
 		o.units[i].is_timer = unit_has_suffix(o.units[i].name, ".timer");
 	}
 	for (size_t i = 0; i < o.n; i++) {

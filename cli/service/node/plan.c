@@ -47,6 +47,7 @@ struct service {
 	struct config_mounts *mounts;		  /* of `config` */
 	unsigned int start_limit_s, stop_limit_s; /* the unit's own timeouts; 0: unknown */
 	const char *progress_timeout;		  /* of new monitors, or NULL */
+	json_t *omitted_timers;			  /* that were removed from in.units */
 	char name[NAME_SIZE - sizeof UNIT_SUFFIX + 1];
 	/* The floating IP that already has in.address, or NULL. The service joins its group. */
 	const struct resource_config *fip;
@@ -162,6 +163,30 @@ static struct config *parse_edited_text(struct service *s, const char *text)
 }
 
 /* ---- service add ---- */
+
+/*
+ * The jobs of a timer cannot be isolated, and a protected service gets no further units. A timer
+ * that the administrator has not named must not make the command fail for either reason.
+ */
+static void omit_optional_timers(struct service *s)
+{
+	struct service_unit_list kept = {0};
+
+	each_item (entry, s->in.units)
+		if (entry->optional && strcmp(entry->unit, s->in.unit) != 0 &&
+		    !find_unit(s->config, entry->unit))
+			strings_append(s->omitted_timers, entry->unit);
+	each_item (entry, s->in.units) {
+		if (string_array_contains(s->omitted_timers, entry->unit))
+			continue;
+		for (size_t i = json_array_size(entry->depends); i-- > 0;)
+			if (string_array_contains(s->omitted_timers,
+						  strings_get(entry->depends, i)))
+				(void)json_array_remove(entry->depends, i);
+		list_append(kept, *entry);
+	}
+	s->in.units = kept;
+}
 
 static void print_list_entry(const char *name, const char *suffix, unsigned int *n, FILE *out)
 {
@@ -545,6 +570,8 @@ static struct plan describe_plan(const struct service *s, const struct config *c
 
 	plan.group = message_keep_text(group->name);
 	plan.resource = message_keep_text(main_unit->name);
+	plan.omitted_timers = s->omitted_timers;
+	plan.kept_units = s->in.units;
 	plan.stem = message_keep_text(s->name);
 	plan.protection = name_protection(config, main_unit);
 	plan.isolated = main_unit->isolated;
@@ -655,6 +682,15 @@ static bool try_mode(struct service *s, enum mode mode, struct plan *ret)
 	if (*s->in.url)
 		ret->monitor = message_format("%s" CHECK_SUFFIX, s->name);
 	return true;
+}
+
+static struct plan plan_mode(struct service *s, enum mode mode)
+{
+	struct plan plan;
+
+	if (!try_mode(s, mode, &plan))
+		refuse("NotChanged", "%s", s->errmsg);
+	return plan;
 }
 
 /* Makes a configured unit depend on the new file systems too. */
@@ -862,6 +898,8 @@ static struct plan plan_addition(struct service *s)
 	bool arbiter = config_has_arbiter(s->config);
 	struct plan plan;
 
+	if (existing || s->in.isolate)
+		omit_optional_timers(s);
 	if (existing && moves_data(s))
 		return plan_move(s, existing);
 	if (existing && s->in.local_directories)
@@ -874,18 +912,21 @@ static struct plan plan_addition(struct service *s)
 		       "first: run 'holdfast node add' here, and 'holdfast join --witness' on a "
 		       "third machine",
 		       s->in.unit);
-	if (s->in.isolate || s->in.clone) {
-		if (try_mode(s, s->in.isolate ? MODE_ISOLATE : MODE_CLONE, &plan))
-			return plan;
-	} else if (try_mode(s, MODE_PLAIN, &plan)) {
+	if (s->in.isolate)
+		return plan_mode(s, MODE_ISOLATE);
+	if (s->in.clone)
+		return plan_mode(s, MODE_CLONE);
+	if (try_mode(s, MODE_PLAIN, &plan)) {
 		isolate_for_parking(s, &plan);
-		return plan;
-	} else if (try_mode(s, arbiter ? MODE_CLONE : MODE_ISOLATE, &plan)) {
-		plan.needs_clone = arbiter;
-		plan.needs_isolation = !arbiter;
-		return plan;
+	} else if (arbiter) {
+		plan = plan_mode(s, MODE_CLONE);
+		plan.needs_clone = true;
+	} else {
+		omit_optional_timers(s);
+		plan = plan_mode(s, MODE_ISOLATE);
+		plan.needs_isolation = true;
 	}
-	refuse("NotChanged", "%s", s->errmsg);
+	return plan;
 }
 
 /* Adds what is known only when the service runs: its start time, and the checks that it passes. */
@@ -1072,6 +1113,7 @@ int service_plan_main(int argc, char **argv)
 	s.fip = find_fip(s.config, s.in.address);
 	s.start_limit_s = to_seconds(s.in.start_limit_us);
 	s.stop_limit_s = to_seconds(s.in.stop_limit_us);
+	s.omitted_timers = message_keep(json_array());
 	derive_name(&s, s.in.name);
 	plan = make_plan(&s, argv[0]);
 	reply = message_encode(plan, &plan);

@@ -286,6 +286,8 @@ static void visit_unit(struct walk *r, const char *unit) /* NOLINT(misc-no-recur
 	json_auto_t *started = get_dependencies(unit, "Requires", "BindsTo", "Wants");
 	json_auto_t *required = get_dependencies(unit, "Requires", "BindsTo");
 	json_t *depends = message_keep(json_array());
+	struct service_unit entry = {
+		.unit = message_keep_text(unit), .depends = depends, .argument = r->argument};
 	const char *other;
 
 	if (string_array_contains(r->seen, unit))
@@ -305,9 +307,8 @@ static void visit_unit(struct walk *r, const char *unit) /* NOLINT(misc-no-recur
 		return;
 	}
 	strings_append(r->done, unit);
-	list_append(r->found.units, (struct service_unit){.unit = message_keep_text(unit),
-							  .depends = depends,
-							  .argument = r->argument});
+	entry.optional = unit_has_suffix(unit, ".timer") && !string_array_contains(r->named, unit);
+	list_append(r->found.units, entry);
 }
 
 /* The umbrella of a worker that was named itself is disabled too, unless others still need it. */
