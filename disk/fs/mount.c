@@ -22,6 +22,7 @@
 #include <inttypes.h>
 #include <libmount/libmount.h>
 #include <linux/fs.h>
+#include <linux/openat2.h>
 #include <poll.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -128,6 +129,15 @@ static bool is_filesystem_shut_down(const char *path)
 	       errno == EIO;
 }
 
+/* The mount table has no links, but an account can replace a directory above a mount with one. */
+static int open_without_links(const char *directory, unsigned int flags)
+{
+	const struct open_how how = {.flags = flags | O_DIRECTORY | O_CLOEXEC,
+				     .resolve = RESOLVE_NO_SYMLINKS};
+
+	return (int)syscall(SYS_openat2, AT_FDCWD, directory, &how, sizeof how);
+}
+
 /*
  * Builds a path to a mount point that another mount hides. Returns a descriptor that must stay open
  * while the path is used, or -errno. `around` is the mount point of the parent mount.
@@ -138,7 +148,7 @@ static bool is_filesystem_shut_down(const char *path)
  */
 static int open_hidden_mount_point(const char *around, const char *path, char ret[static PATH_MAX])
 {
-	_cleanup_close_ int root = open(around, O_RDONLY | O_DIRECTORY | O_CLOEXEC), copy = -1;
+	_cleanup_close_ int root = open_without_links(around, O_RDONLY), copy = -1;
 	const char *name = strrchr(path, '/') + 1;
 	size_t n = strcmp(around, "/") == 0 ? 0 : strlen(around);
 	_cleanup_free_ struct file_handle *handle = malloc(sizeof *handle + MAX_HANDLE_SZ);
@@ -869,20 +879,31 @@ static bool is_foreign_bind_mount(const struct mount_op *op, struct libmnt_fs *f
 	return found && !is_mount_of_our_device(op, fs);
 }
 
-/* Returns a path to this mount, even if another mount hides it (G31). */
-static const char *find_path_to_mount(const struct mount_op *op, struct libmnt_fs *fs,
-				      char buf[static PATH_MAX], int *ret_fd)
+/*
+ * Builds a path to this mount, even if another mount hides it (G31). Returns a descriptor that must
+ * stay open while the path is used, or -errno.
+ */
+static int open_path_to_mount(const struct mount_op *op, struct libmnt_fs *fs,
+			      char ret[static PATH_MAX])
 {
 	struct libmnt_iter *i = mnt_new_iter(MNT_ITER_FORWARD);
-	const char *target = mnt_fs_get_target(fs);
+	const char *target = mnt_fs_get_target(fs), *name = basename(target);
 	struct libmnt_fs *around;
+	int fd = -1;
 
-	while (i && is_mount_point_hidden(target, mnt_fs_get_id(fs)) && *ret_fd < 0 &&
+	while (i && is_mount_point_hidden(target, mnt_fs_get_id(fs)) && fd < 0 &&
 	       mnt_table_next_fs(op->mounts, i, &around) == 0)
 		if (mnt_fs_get_id(around) == mnt_fs_get_parent_id(fs))
-			*ret_fd = open_hidden_mount_point(mnt_fs_get_target(around), target, buf);
+			fd = open_hidden_mount_point(mnt_fs_get_target(around), target, ret);
 	mnt_free_iter(i);
-	return *ret_fd < 0 ? target : buf;
+	if (fd >= 0)
+		return fd;
+	(void)snprintf(ret, PATH_MAX, "%.*s", (int)(name - target), target);
+	fd = open_without_links(ret, O_PATH);
+	if (fd < 0)
+		return -errno;
+	(void)snprintf(ret, PATH_MAX, "/proc/self/fd/%d/%.255s", fd, name);
+	return fd;
 }
 
 /*
@@ -892,17 +913,23 @@ static const char *find_path_to_mount(const struct mount_op *op, struct libmnt_f
 static bool unmount_killing_users(struct mount_op *op, struct libmnt_fs *fs)
 {
 	char path[PATH_MAX];
-	_cleanup_close_ int fd = -1;
-	const char *target = find_path_to_mount(op, fs, path, &fd);
+	_cleanup_close_ int fd = open_path_to_mount(op, fs, path);
+	const char *target = mnt_fs_get_target(fs);
 	const int how = UMOUNT_NOFOLLOW | (is_foreign_bind_mount(op, fs) ? MNT_DETACH : 0);
 	struct proc_users users = {.urgent = op->urgent};
 	char holder[HOLDER_TEXT_SIZE] = "";
 	struct statx st;
 
-	while (umount2(target, how) < 0) {
+	if (fd == -ENOENT)
+		return true;
+	if (fd < 0) {
+		set_errmsg(op, "cannot unmount %.40s: %.32s", target, strerror(-fd));
+		return false;
+	}
+	while (umount2(path, how) < 0) {
 		if (errno == EINVAL || errno == ENOENT)
 			break; /* another process has unmounted the file system */
-		if (errno == EBUSY && statx(AT_FDCWD, target, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT,
+		if (errno == EBUSY && statx(AT_FDCWD, path, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT,
 					    STATX_MNT_ID, &st) == 0) {
 			dev_t device = makedev(st.stx_dev_major, st.stx_dev_minor);
 

@@ -465,6 +465,29 @@ TEST(users_of_bind_mount_made_during_stop_are_spared, setup, teardown)
 	must_run(f, "! grep -q $M /proc/mounts && umount other");
 }
 
+static long replace_directory_with_link(const struct fixture *f)
+{
+	return chdir(f->directory) || rename("a/b/dir", "a/b/old") ||
+	       symlink(f->directory, "a/b/dir");
+}
+
+/* The owner of a directory above a mount must not be able to choose what root unmounts. */
+TEST(link_made_during_stop_is_not_followed, setup, teardown)
+{
+	struct fixture *f = *state, inner = *f;
+	pid_t attacker;
+
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	must_run(f, "mkdir -p in $M/dir/in && mount -t tmpfs a in && mount -t tmpfs b $M/dir/in");
+	snprintf(inner.mount_point, sizeof inner.mount_point, "%s/a/b/dir/in", f->directory);
+	attacker = run_during_stop(&inner, replace_directory_with_link);
+	enum mount_result result = stop_mount(f);
+
+	check_survived(attacker);
+	must_run(f, "mountpoint -q in && umount in");
+	assert_int_equal(result, MOUNT_DONE);
+}
+
 /*
  * A mounted file system can still be probed and stopped after its device symlink has disappeared.
  * udev removes the symlinks when a path to the disk fails, even while the file system is being
