@@ -276,6 +276,12 @@ static void mount_op_free(struct mount_op *op)
 	free(op->device);
 }
 
+static bool is_user_mount(struct libmnt_fs *fs)
+{
+	return mountinfo_is_user_mount(mnt_fs_get_fstype(fs) ?: "",
+				       mnt_fs_get_fs_options(fs) ?: "");
+}
+
 /* A user's mount must not pass for a mount of our device. */
 static bool replace_sources_of_user_mounts(struct libmnt_table *mounts)
 {
@@ -284,8 +290,7 @@ static bool replace_sources_of_user_mounts(struct libmnt_table *mounts)
 	bool ok = i;
 
 	while (ok && mnt_table_next_fs(mounts, i, &fs) == 0)
-		if (mountinfo_is_user_mount(mnt_fs_get_fstype(fs) ?: "",
-					    mnt_fs_get_fs_options(fs) ?: ""))
+		if (is_user_mount(fs))
 			ok = mnt_fs_set_source(fs, MOUNTINFO_USER_SOURCE) == 0;
 	mnt_free_iter(i);
 	return ok;
@@ -915,7 +920,9 @@ static bool unmount_killing_users(struct mount_op *op, struct libmnt_fs *fs)
 	char path[PATH_MAX];
 	_cleanup_close_ int fd = open_path_to_mount(op, fs, path);
 	const char *target = mnt_fs_get_target(fs);
-	const int how = UMOUNT_NOFOLLOW | (is_foreign_bind_mount(op, fs) ? MNT_DETACH : 0);
+	/* The kernel does not let root examine a user's FUSE mount, so its users stay unknown. */
+	const bool detaches = is_user_mount(fs) || is_foreign_bind_mount(op, fs);
+	const int how = UMOUNT_NOFOLLOW | (detaches ? MNT_DETACH : 0);
 	struct proc_users users = {.urgent = op->urgent};
 	char holder[HOLDER_TEXT_SIZE] = "";
 	struct statx st;

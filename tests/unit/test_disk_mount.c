@@ -139,6 +139,25 @@ TEST(mount_of_a_user_is_not_taken_for_the_disk, setup, teardown)
 	must_run(f, "umount -c $PWD/user");
 }
 
+TEST(busy_mount_of_a_user_does_not_prevent_the_stop, setup, teardown)
+{
+	struct fixture *f = *state;
+	enum mount_result result;
+	char path[100];
+	int fd;
+
+	if (access("/dev/fuse", W_OK) < 0)
+		skip();
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	must_run(f, "mkdir $M/user && " MOUNT_AS_USER "sshfs $M/user");
+	snprintf(path, sizeof path, "%s/user", f->mount_point);
+	fd = open(path, O_PATH | O_CLOEXEC);
+	assert_true(fd >= 0);
+	result = stop_mount(f);
+	close(fd);
+	assert_int_equal(result, MOUNT_DONE);
+}
+
 /* Starts the shell command `user` in the background and stores its PID in `pid`. */
 static void start_user_process(const struct fixture *f, const char *user, char pid[static 16])
 {
