@@ -7,6 +7,7 @@
 
 #include "lib/startup/load_files.h"
 #include "agent/daemon/node/bpf.h"
+#include "agent/daemon/node/standby_units.h"
 #include "lib/startup/hot_restart.h"
 
 #include "lib/util/log.h"
@@ -147,6 +148,8 @@ int agent_cleanup_fips(const char *config_path)
 	/* remove the addresses with Holdfast's mark now, without waiting for the validation */
 	if (config && !resumes)
 		(void)remove_fips_and_log(NULL, false);
+	/* The next daemon may fail to start, or be a version without start barriers (G39c). */
+	standby_units_remove_barriers(config ? config->run_directory : "/run/holdfast");
 	checked = config ? agent_check_config(config_path, text, report) : 0;
 	if (checked == -EINVAL) {
 		config_report_log(report, config_path);

@@ -161,6 +161,10 @@ def test_dependency_does_not_start_the_service_on_a_standby(c):
     assert is_refused('n1')
     c.run('n1', 'systemctl stop holdfast; systemctl start app; systemctl stop app')
 
+    # A daemon that is killed leaves its barrier, and systemd then runs this command.
+    c.run('n1', 'touch /run/holdfast/standby/app.service; holdfastd --cleanup')
+    c.run('n1', 'systemctl start app && systemctl stop app')
+
 
 def test_postfix_keeps_its_old_unit_name(c):
     """Field case data-8. The second template has the relevant lines of Postfix 3.10."""

@@ -26,10 +26,9 @@ static const char *get_exclusive_unit(const struct resource_config *r)
 
 /* ---- start barriers ---- */
 
-static void format_path(const struct config *config, const char *unit, char ret[static PATH_MAX])
+static void format_path(const char *run_directory, const char *unit, char ret[static PATH_MAX])
 {
-	(void)snprintf(ret, PATH_MAX, "%s/" START_BARRIER_DIRECTORY "/%s", config->run_directory,
-		       unit);
+	(void)snprintf(ret, PATH_MAX, "%s/" START_BARRIER_DIRECTORY "/%s", run_directory, unit);
 }
 
 /* systemd must still be able to restart a unit that runs here, or that is being stopped. */
@@ -48,9 +47,9 @@ static void raise_barrier(struct standby_units *units, const struct config *conf
 	if (units->raised[index] || may_run_here(config, r))
 		return;
 	units->raised[index] = true;
-	format_path(config, "", path);
+	format_path(config->run_directory, "", path);
 	(void)mkdir(path, 0755);
-	format_path(config, get_exclusive_unit(r), path);
+	format_path(config->run_directory, get_exclusive_unit(r), path);
 	if (mknod(path, S_IFREG | 0644, 0) < 0 && errno != EEXIST)
 		log_warning("cannot create %s: %s; continuing", path, strerror(errno));
 }
@@ -62,25 +61,30 @@ static void lower_barrier(struct standby_units *units, const struct config *conf
 	if (!units->raised[index])
 		return;
 	units->raised[index] = false;
-	format_path(config, get_exclusive_unit(&config->resources[index]), path);
+	format_path(config->run_directory, get_exclusive_unit(&config->resources[index]), path);
 	if (unlink(path) < 0 && errno != ENOENT)
 		log_warning("cannot remove %s: %s; continuing", path, strerror(errno));
 }
 
-void standby_units_lower_all(struct standby_units *units, const struct config *config)
+void standby_units_remove_barriers(const char *run_directory)
 {
 	const struct dirent *entry;
 	char path[PATH_MAX];
 	DIR *directory;
 
-	*units = (struct standby_units){.is_current = true};
-	format_path(config, "", path);
+	format_path(run_directory, "", path);
 	directory = opendir(path);
 	if (!directory)
 		return;
 	while ((entry = readdir(directory)))
 		(void)unlinkat(dirfd(directory), entry->d_name, 0); /* fails for "." and ".." */
 	(void)closedir(directory);
+}
+
+void standby_units_lower_all(struct standby_units *units, const struct config *config)
+{
+	*units = (struct standby_units){.is_current = true};
+	standby_units_remove_barriers(config->run_directory);
 }
 
 void standby_units_lower_group(struct standby_units *units, const struct config *config,

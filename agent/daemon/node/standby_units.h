@@ -24,5 +24,7 @@ void standby_units_lower_group(struct standby_units *units, const struct config 
 			       uint16_t group);
 /* Lowers all barriers until the next update. Call this after a reload, and before the exit. */
 void standby_units_lower_all(struct standby_units *units, const struct config *config);
+/* Removes the barriers that a dead daemon has left. */
+void standby_units_remove_barriers(const char *run_directory);
 
 #endif
