@@ -118,9 +118,10 @@ def test_timer_runs_once_for_each_period(c):
     c.wait('the stamp', lambda: c.path('n1', stamp).stat().st_mtime > time.time() - 3600)
     assert c.on_hosts('wc -l </var/runs') == ['1\n', '0\n']
 
-    # A period that no node has served is caught up.
+    # A period that no node has served is caught up, even if a clock was once wrong.
     c.run('n1', 'holdfast group stop app --wait')
     c.on_hosts(make_stale)
+    c.run('n1', f'touch -d "next year" {stamp}')
     c.run('n1', 'holdfast group start app n2 --wait')
     c.wait_for('n2', 'test -s /var/runs')
 

@@ -14,6 +14,7 @@
 #include <string.h>
 #include <sys/param.h>
 #include <sys/stat.h>
+#include <time.h>
 
 #define STAMP_DIRECTORY "/var/lib/systemd/timers"
 #define CALL_TIMEOUT_US (3 * USEC_PER_SEC)
@@ -29,7 +30,9 @@ uint64_t timer_read_stamp_us(const char *unit)
 	char path[PATH_MAX];
 	struct stat st;
 
-	if (!format_stamp_path(unit, path) || lstat(path, &st) < 0 || st.st_mtime < 0)
+	/* systemd ignores a stamp from the future, which no correct stamp could replace. */
+	if (!format_stamp_path(unit, path) || lstat(path, &st) < 0 || st.st_mtime < 0 ||
+	    st.st_mtime > time(NULL))
 		return 0;
 	return (uint64_t)st.st_mtime * USEC_PER_SEC + (uint64_t)st.st_mtim.tv_nsec / 1000;
 }
@@ -40,7 +43,8 @@ static void advance_stamp(const char *unit, uint64_t us)
 	_cleanup_close_ int fd = -1;
 	char path[PATH_MAX];
 
-	if (us <= timer_read_stamp_us(unit) || !format_stamp_path(unit, path))
+	if (at.tv_sec > time(NULL) || us <= timer_read_stamp_us(unit) ||
+	    !format_stamp_path(unit, path))
 		return;
 	(void)mkdir(STAMP_DIRECTORY, 0755);
 	fd = open(path, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0644);
