@@ -148,7 +148,9 @@ def test_dependency_does_not_start_the_service_on_a_standby(c):
     c.install_unit()
     needs = '[Unit]\nRequires=app.service\nAfter=app.service'
     c.install_unit(f'Type=oneshot\nExecStart=touch /var/backup\n{needs}', 'backup')
-    c.run('n1', f'systemctl start app; {ADD} --yes; systemctl start backup')
+    checks = needs.replace('Requires', 'Requisite')
+    c.install_unit(f'Type=oneshot\nExecStart=true\n{checks}', 'report')
+    c.run('n1', f'systemctl start app; {ADD} --yes; systemctl start backup report')
     assert is_refused('n2')
     move(c, 'n2')
     c.run('n2', 'systemctl start backup')
@@ -158,6 +160,7 @@ def test_dependency_does_not_start_the_service_on_a_standby(c):
     # An administrator can still start it in maintenance mode, and without the cluster.
     c.run('n1', 'holdfast maintenance on --wait')
     c.wait_for('n1', 'systemctl start app && systemctl stop app')
+    c.run('n1', '! systemctl start report && ! systemctl is-active app')
     c.run('n1', 'holdfast maintenance off --wait')
     assert is_refused('n1')
     c.run('n1', 'systemctl stop holdfast; systemctl start app; systemctl stop app')
