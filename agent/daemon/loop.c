@@ -983,6 +983,13 @@ static bool has_parked_group(const struct daemon_context *ctx)
 	return false;
 }
 
+/* After a rollback, the next daemon may know nothing of start barriers (G39c). */
+static void exit_for_hot_restart(struct agent *agent)
+{
+	standby_units_lower_all(&agent->prereqs.standby_units, agent->ctx.config);
+	hot_restart_exit(agent->hot_restart);
+}
+
 /*
  * Handles SIGUSR2, by which `holdfastd --hand-over` requests a hot restart. The signal is ignored
  * while a resource starts or stops, because the next daemon would have to repeat that operation.
@@ -997,7 +1004,7 @@ static int on_hot_restart_signal(sd_event_source *, const struct signalfd_siginf
 	    has_parked_group(&agent->ctx) || fencing_is_busy(agent->fencing))
 		return 0;
 	log_notice("exiting for a hot restart into another version of holdfastd");
-	hot_restart_exit(agent->hot_restart);
+	exit_for_hot_restart(agent);
 	return 0;
 }
 
@@ -1026,7 +1033,7 @@ static int on_restart_signal(sd_event_source *source, const struct signalfd_sigi
 	    hot_restart_is_possible(agent->hot_restart) &&
 	    !core_lease_needs_daemon(agent->ctx.core)) {
 		log_notice("exiting for a hot restart, because a group is in maintenance mode");
-		hot_restart_exit(agent->hot_restart);
+		exit_for_hot_restart(agent);
 	}
 	return on_shutdown_signal(source, si, userdata);
 }

@@ -163,6 +163,13 @@ def test_dependency_does_not_start_the_service_on_a_standby(c):
     c.run('n1', '! systemctl start report && ! systemctl is-active app')
     c.run('n1', 'holdfast maintenance off --wait')
     assert is_refused('n1')
+
+    # A hot restart leaves no barrier to an older version, whose --cleanup would not remove it.
+    lists = '[Service]\nExecStopPost=\nExecStopPost=cp -rT /run/holdfast/standby /run/left\n'
+    c.run('n1', f'mkdir -p {UNITS}/holdfast.service.d')
+    c.write('n1', f'{UNITS}/holdfast.service.d/old.conf', lists)
+    c.run('n1', 'systemctl daemon-reload; holdfastd --hand-over; rmdir /run/left')
+    assert is_refused('n1')
     c.run('n1', 'systemctl stop holdfast; systemctl start app; systemctl stop app')
 
     # A daemon that is killed leaves its barrier, and systemd then runs this command.
