@@ -137,8 +137,11 @@ static bool maps_mention_device(const char *path, dev_t device)
 	bool found = false;
 
 	(void)snprintf(number, sizeof number, " %02x:%02x ", major(device), minor(device));
-	while (file && !found && fgets(line, sizeof line, file))
+	while (file && !found && fgets(line, sizeof line, file)) {
+		line[strcspn(line, "/")] =
+			'\0'; /* The name of a file may look like a device number. */
 		found = strstr(line, number) != NULL;
+	}
 	if (file)
 		(void)fclose(file);
 	return found;

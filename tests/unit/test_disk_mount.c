@@ -194,6 +194,23 @@ TEST(stop_kills_processes_using_mount, setup, teardown)
 	}
 }
 
+TEST(file_that_is_named_like_the_device_is_not_taken_for_it, setup, teardown)
+{
+	struct fixture *f = *state;
+	char bystander[16], user[16];
+
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	start_user_process(
+		f,
+		"d=$(printf 'a %02x:%02x b' 0x$(stat -Lc %t $L) 0x$(stat -Lc %T $L)); "
+		"mkdir \"$d\" && cp /bin/sleep \"$d\" && exec \"$d/sleep\" 1000 >&- 2>&-",
+		bystander);
+	start_user_process(f, "cd $M && exec sleep 1000 >&- 2>&-", user);
+	assert_int_equal(stop_mount(f), MOUNT_DONE);
+	assert_null(strstr(f->errmsg, bystander));
+	assert_int_equal(kill((pid_t)strtol(bystander, NULL, 10), SIGKILL), 0);
+}
+
 #define PYTHON_USER(code)                                                     \
 	"python3 -c \"import os, socket as S; s = S.socket(S.AF_UNIX); " code \
 	"; s.set_inheritable(True); os.execlp('sleep', 'sleep', '1000')\" >&- 2>&-"
