@@ -110,6 +110,16 @@ static pid_t find_exec_helper(void)
 	return found;
 }
 
+/* The previous test's helper exits a moment after that test, and must not be taken for ours. */
+static int setup_only_helper(void **state)
+{
+	pid_t previous;
+
+	while ((previous = find_exec_helper()))
+		wait_dead(previous);
+	return proc_fixture_setup(state);
+}
+
 static pid_t wait_for_exec_helper(void)
 {
 	ha_time end = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
@@ -126,7 +136,7 @@ static pid_t wait_for_exec_helper(void)
  * If the helper dies, its jobs count as failed, because their state is unknown. The next job starts
  * a new helper.
  */
-TEST(helper_death_fails_running_jobs, proc_fixture_setup, proc_fixture_teardown)
+TEST(helper_death_fails_running_jobs, setup_only_helper, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	pid_t helper = wait_for_exec_helper(), program;
@@ -155,7 +165,7 @@ TEST(helper_death_fails_running_jobs, proc_fixture_setup, proc_fixture_teardown)
 
 /* A stop is not confirmed if the helper dies while processes of the resource remain. */
 /* pytest: root */
-TEST(helper_death_fails_unfinished_cleanup, proc_fixture_setup, proc_fixture_teardown)
+TEST(helper_death_fails_unfinished_cleanup, setup_only_helper, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	pid_t helper = wait_for_exec_helper(), server;
@@ -179,7 +189,7 @@ TEST(helper_death_fails_unfinished_cleanup, proc_fixture_setup, proc_fixture_tea
 }
 
 /* The helper and its running programs exit together with the daemon. */
-TEST(programs_exit_with_agent, proc_fixture_setup, proc_fixture_teardown)
+TEST(programs_exit_with_agent, setup_only_helper, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	pid_t helper = wait_for_exec_helper(), program;
@@ -193,7 +203,7 @@ TEST(programs_exit_with_agent, proc_fixture_setup, proc_fixture_teardown)
 	assert_int_equal(f->completions, 0);
 }
 
-TEST(program_can_outlive_agent, proc_fixture_setup, proc_fixture_teardown)
+TEST(program_can_outlive_agent, setup_only_helper, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	pid_t helper = wait_for_exec_helper(), program;
@@ -209,7 +219,7 @@ TEST(program_can_outlive_agent, proc_fixture_setup, proc_fixture_teardown)
 }
 
 /* A process that has moved to its own session is found through its ancestors. */
-TEST(kill_tree_finds_other_sessions, proc_fixture_setup, proc_fixture_teardown)
+TEST(kill_tree_finds_other_sessions, setup_only_helper, proc_fixture_teardown)
 {
 	struct fixture *f = *state;
 	pid_t detached;
