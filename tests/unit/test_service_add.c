@@ -520,7 +520,8 @@ TEST(service_whose_data_would_be_lost_is_refused)
 		{"{" HAS_FILES ", 'n2 search-disk': null}", "cannot be compared", .has_disk = true},
 		{"{'n2 survey-files': null}", "nothing was changed", .has_disk = true},
 		{"{'n2 resolve-accounts': null}", "nothing was changed", .has_disk = true},
-		{"{'n1 resolve-accounts': {'ids': {'user db': 101}}, "
+		{"{'n1 survey-files': {'accounts': {'user db': true}}, "
+		 "'n1 resolve-accounts': {'ids': {'user db': 101}}, "
 		 "'n2 resolve-accounts': {'ids': {'user db': 102}}}",
 		 "user db has the ID 102", .has_disk = true},
 	};

@@ -444,7 +444,7 @@ TEST(volume_has_the_last_writes_of_the_service, setup, teardown)
 	for (int is_protected = 0; is_protected < 2; is_protected++) {
 		shell_in_scratch("rm -rf n1/data* n?/units/*; mkdir n1/data; cd n1/data; "
 				 "for f in table deleted log turns; do echo first >$f; done");
-		*w = (struct world){.loop = w->loop, .owner = "n1", .running = true};
+		*w = (struct world){.unit = UNIT, .loop = w->loop, .owner = "n1", .running = true};
 		w->is_protected = is_protected;
 		/* The file "table" keeps its size and its time. */
 		w->last_writes = "touch -r table time; echo later >table; touch -r time table; "
