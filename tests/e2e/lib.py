@@ -572,8 +572,11 @@ groups = {self.groups or self.default_groups()};
 
     def start(self, node, programs=None):
         programs = programs or self.programs.get(node, BIN)
-        # `ip netns exec` remounts /sys, which hides the cgroup hierarchy.
+        # `ip netns exec` remounts /sys, which hides the cgroup hierarchy. The emulated watchdogs of
+        # other tests are FUSE mounts, which would be leaks of an isolated service (K24).
         mounts = (
+            f'while read -r _ at _; do case $at in {self.dir}/*) ;; '
+            '*.watchdog) echo "$at" ;; esac; done </proc/mounts | xargs -r umount -clq; '
             f'mount -t cgroup2 -o {self.cgroups()[1]} cgroup2 /sys/fs/cgroup; '
             f'{"mount -t bpf bpf /sys/fs/bpf; " if self.has_bpffs else ""}'
             f'{self.own_mounts(node)}'
