@@ -22,7 +22,7 @@ HOSTS = ('n1', 'n2')
 FENCE_TIMEOUT = 5
 GRACE_PERIOD = 30  # seconds for which planned work raises no alert
 PARK_TIMEOUT, FAILOVER_DELAY = 6, 1  # seconds
-LEDGER = '/var/soak/ledger'
+LEDGER = '/var/log/soak/ledger'  # Elsewhere, Holdfast would report it as unprotected data.
 # While FAILING-ACTION-SERVICE exists, that action fails and appends a byte to the file.
 FAILING = '/var/soak/failing'
 MONITOR = 'web-check'
@@ -236,7 +236,8 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
         shutil.copy(build_helper('writer'), image / 'usr/bin')
         Path(self.ledger_path).touch()
         for node in self.names:
-            self.disk_path(node, LEDGER).parent.mkdir(parents=True)
+            for path in LEDGER, FAILING:
+                self.disk_path(node, path).parent.mkdir(parents=True)
             os.link(self.ledger_path, self.disk_path(node, LEDGER))
 
     def create(self):
