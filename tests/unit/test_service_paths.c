@@ -633,6 +633,23 @@ TEST(files_that_the_command_names_are_compared_but_not_copied_unasked, setup, ro
 	}
 }
 
+TEST(local_file_that_the_command_names_is_not_compared, setup, root_scratch_remove)
+{
+	char *local[] = {format_text("%s", in_scratch("etc")), NULL};
+	const struct standby s = {.unit = "app.service",
+				  .profile = make_profile(in_scratch("etc/app")),
+				  .mounts = mounts,
+				  .local_directories = local};
+	_cleanup_(manifest_free) struct manifest manifest = {0};
+
+	shell_in_scratch("mkdir etc/app; touch etc/app/main.conf etc/state");
+	unit_command = "['/bin/sh', '/srv/test/etc/state']";
+	manifest_collect(&s, &manifest);
+	unit_command = "[]";
+	assert_null(file_list_find(&manifest.files, in_scratch("etc/state")));
+	assert_non_null(file_list_find(&manifest.files, in_scratch("etc/app/main.conf")));
+}
+
 static struct listening_socket listener;
 
 FAKE(struct listening_socket_list, application_list_listeners)(const char *)

@@ -59,7 +59,7 @@ static json_t *describe_resource(const struct daemon_context *ctx, uint16_t inde
 	const struct resource_config *r = &config->resources[index];
 	_cleanup_(config_free_mounts) struct config_mounts *mounts = config_collect_mounts(config);
 	json_auto_t *points = json_array(), *addresses = json_array(), *units = json_array();
-	json_auto_t *compared = json_array();
+	json_auto_t *compared = json_array(), *local = json_array();
 	uint8_t owner = find_owner(ctx, r->group);
 	char text[INET6_ADDRSTRLEN];
 
@@ -75,12 +75,15 @@ static json_t *describe_resource(const struct daemon_context *ctx, uint16_t inde
 		if (other->fip && other->group == r->group &&
 		    inet_ntop(other->fip->family, &other->fip->address, text, sizeof text))
 			(void)json_array_append_new(addresses, json_string(text));
+		for (char **path = other->local_directories;
+		     other->group == r->group && path && *path; path++)
+			(void)json_array_append_new(local, json_string(*path));
 	}
 	for (char *const *path = systemd_get_compared_paths(r); path && *path; path++)
 		(void)json_array_append_new(compared, json_string(*path));
 	return json_pack(
-		"{s:O, s:s?, s:s, s:s, s:s, s:s?, s:O, s:O, s:O, s:b, s:b}", "compared_paths",
-		compared, "owner",
+		"{s:O, s:O, s:s?, s:s, s:s, s:s, s:s?, s:O, s:O, s:O, s:b, s:b}", "compared_paths",
+		compared, "local_directories", local, "owner",
 		owner == NODE_NONE || owner == ctx->self ? NULL : config->nodes[owner].name,
 		"socket", config->socket_path, "run_directory", config->run_directory,
 		"state_directory", config->state_directory, "key_file", config->key_file,

@@ -348,7 +348,9 @@ static void enqueue_argument(struct collection *c, const char *word)
 		word = strchrnul(word, '/');
 	if (!*word)
 		return;
-	enqueue(c, unit_make_full_path(c->s->unit, word, path), ARGUMENT);
+	(void)unit_make_full_path(c->s->unit, word, path);
+	if (!c->s->local_directories || !local_path_is_in_any(c->s->local_directories, path))
+		enqueue(c, path, ARGUMENT);
 }
 
 static void enqueue_unit_files(struct collection *c, const char *file)

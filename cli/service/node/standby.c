@@ -647,6 +647,7 @@ json_t *standby_run_step(const char *unit, const char *step, const json_t *param
 			     .addresses = read_list(context, "addresses"),
 			     .units = read_list(context, "units"),
 			     .compared_paths = read_list(context, "compared_paths"),
+			     .local_directories = read_list(context, "local_directories"),
 			     .clone = field_get_bool(context, "clone"),
 			     .provided = field_get_bool(context, "provided"),
 			     .requested = steps[find_step(step)].requested};

@@ -30,9 +30,10 @@ struct standby {
 	char **addresses;      /* the floating IPs of the group */
 	char **units;	       /* all service units that the cluster manages */
 	char **compared_paths; /* further files of the service, which an administrator has named */
-	bool clone;	       /* the unit runs on all nodes */
-	bool provided;	       /* an earlier resource may create what the unit needs (G16a) */
-	bool requested;	       /* by an administrator's command, and not by the daemon's timer */
+	char **local_directories; /* of the group: each node keeps its own */
+	bool clone;		  /* the unit runs on all nodes */
+	bool provided;		  /* an earlier resource may create what the unit needs (G16a) */
+	bool requested;		  /* by an administrator's command, and not by the daemon's timer */
 };
 
 /* ---- safe_path.c ---- */
