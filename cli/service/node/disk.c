@@ -23,7 +23,7 @@
 #define VIEW "/tmp"
 
 struct survey {
-	json_t *files;	  /* a sample of the names, relative to the directory */
+	json_t *files;	  /* a sample of the names, relative to the directory; NULL for none */
 	json_t *accounts; /* "user NAME" and "group NAME", as keys */
 };
 
@@ -58,7 +58,7 @@ static void survey_directory(struct survey *s, const char *directory)
 		if (e->fts_statp->st_uid != last.st_uid || e->fts_statp->st_gid != last.st_gid)
 			add_owner(s, e->fts_statp);
 		last = *e->fts_statp;
-		if (e->fts_info == FTS_F && e->fts_level > 0 &&
+		if (s->files && e->fts_info == FTS_F && e->fts_level > 0 &&
 		    json_array_size(s->files) < SAMPLE_MAX &&
 		    (!json_array_size(s->files) || e->fts_pathlen < SAMPLE_NAME_MAX))
 			strings_append(s->files, e->fts_path + strlen(top) + 1);
