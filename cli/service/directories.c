@@ -279,10 +279,10 @@ static bool inherit_guards(struct service *s, struct guards *guards)
 		if (is_known || !overlaps_chosen_directory(s->migration, guard->directory))
 			continue;
 		if (!guard->complete)
-			service_refuse(
-				s,
-				"%s was partly copied for %s. Undo that: holdfast service remove %s",
-				guard->directory, guard->unit, guard->unit);
+			service_refuse(s,
+				       "%s was partly copied for %s. Undo that: "
+				       "holdfast service remove %s",
+				       guard->directory, guard->unit, guard->unit);
 		if (s->migration->kind == STORAGE_NEW_VOLUME)
 			service_adopt_volume_of_guard(s, guard);
 		list_append(guards->own, *guard);

@@ -27,8 +27,9 @@ static json_t *survey_node(struct service *s, const char *node, json_t *accounts
 			file_survey, service_run_step(s, node, entry->unit, "survey-files", input));
 		if (!survey.present)
 			s->problems++;
-		json_object_foreach (survey.accounts, account, value)
+		json_object_foreach (survey.accounts, account, value) {
 			strings_add(accounts, account);
+		}
 	}
 	return survey.files;
 }
@@ -91,7 +92,7 @@ static bool compare_account(const struct service *s, const char *account,
 /* Returns whether each account has the same numeric ID on all nodes. */
 static bool compare_accounts(struct service *s, json_t *accounts)
 {
-	struct account_ids_list nodes = {0};
+	struct account_ids nodes[NODES_MAX] = {0};
 	const char *node, *account;
 	bool same = true;
 
@@ -102,10 +103,10 @@ static bool compare_accounts(struct service *s, json_t *accounts)
 
 		if (!reply)
 			s->problems++;
-		list_append(nodes, message_decode(account_ids, reply));
+		nodes[node_i] = message_decode(account_ids, reply);
 	}
 	each_string (account, accounts)
-		same &= compare_account(s, account, nodes.items);
+		same &= compare_account(s, account, nodes);
 	return same;
 }
 

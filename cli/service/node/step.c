@@ -254,7 +254,7 @@ static json_t *describe_timer(const struct step_call *call)
 }
 
 /* Returns NULL if the step or its input is invalid. */
-static json_t *run_step(const json_t *parameters)
+static json_t *run_step(const struct step_call *call, const json_t *parameters)
 {
 	static const struct {
 		const char *name;
@@ -278,6 +278,18 @@ static json_t *run_step(const json_t *parameters)
 		{"claim", claim_unit},
 		{"release", release_unit},
 	};
+
+	for (size_t i = 0; i < sizeof steps / sizeof *steps; i++)
+		if (strcmp(call->step, steps[i].name) == 0)
+			return steps[i].run(call);
+	if (standby_has_step(call->step))
+		return standby_run_step(call->unit, call->step, parameters);
+	return migrate_run_step(call->unit, call->step, call->input);
+}
+
+int unit_step_main(int argc, char **)
+{
+	json_auto_t *parameters = argc == 1 ? json_loadf(stdin, 0, NULL) : NULL;
 	const struct step_call call = {
 		.unit = field_get_string(parameters, "unit"),
 		.step = field_get_string(parameters, "step"),
@@ -285,19 +297,7 @@ static json_t *run_step(const json_t *parameters)
 		.run_directory = field_get_string(parameters, "run_directory"),
 		.input = field_get_object(parameters, "input"),
 	};
-
-	for (size_t i = 0; i < sizeof steps / sizeof *steps; i++)
-		if (strcmp(call.step, steps[i].name) == 0)
-			return steps[i].run(&call);
-	if (standby_has_step(call.step))
-		return standby_run_step(call.unit, call.step, parameters);
-	return migrate_run_step(call.unit, call.step, call.input);
-}
-
-int unit_step_main(int argc, char **)
-{
-	json_auto_t *parameters = argc == 1 ? json_loadf(stdin, 0, NULL) : NULL;
-	json_t *reply = run_step(parameters);
+	json_t *reply = run_step(&call, parameters);
 
 	if (!reply)
 		step_fail("invalid step");
