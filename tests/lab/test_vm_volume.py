@@ -188,7 +188,10 @@ def test_protected_samba_gets_its_files_replicated():
     assert 'old' in wait('the file', lambda: run_client(*fetch))
     assert 'local-data' not in problems()
 
-    guest(3 - first, 'mkdir /srv/more; echo later >/srv/more/a')
+    # Only this test runs the observer (G16d) on the distribution's kernel.
+    join = 'echo $$ >/sys/fs/cgroup/system.slice/smbd.service/cgroup.procs'
+    guest(3 - first, f"mkdir /srv/more; sh -c '{join}; echo later >/srv/more/a'")
+    wait('the report', lambda: 'has data in /srv/more' in json.dumps(status(3)))
     guest(3, 'holdfast service add smbd --data /srv/more --yes')
     assert guest(owner('smbd'), 'cat /srv/more/a') == 'later\n'
     guest(3, f'holdfast group move smbd vm{3 - first} --wait')
