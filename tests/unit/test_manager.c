@@ -549,7 +549,16 @@ TEST(fast_path_asks_agent_only_if_stale, setup, teardown)
 	assert_false(can_copy_without_agent());
 }
 
+/* The last manager exits a moment later, and may still have or create its status socket. */
+static int discard_directory(void **)
+{
+	char command[128];
+
+	(void)snprintf(command, sizeof command, "d=%s; mv $d $d~ && rm -rf $d~", directory);
+	return system(command);
+}
+
 int main(void)
 {
-	return tests_run(make_directory, remove_directory);
+	return tests_run(make_directory, discard_directory);
 }
