@@ -712,7 +712,10 @@ EXECUTOR_TEST(request_that_waited_for_an_unverified_manual_off_fails)
 	request_fence_action(f, 5, 0, FENCE_COMMAND_OFF);
 	f->w.host.core->peers[1].responder.paths = 0;
 	await_done(f, 5, RESOURCE_RESULT_FAILED);
-	assert_log("n1 n2 1 off\n");
+	/* The manual request goes on to level 2, and the core's request has run no process. */
+	await_end(f);
+	assert_false(f->end.ok);
+	assert_log("n1 n2 1 off\nn1 n2 2 off\n");
 }
 
 /* ---- power readings while a fence request is delayed ---- */
