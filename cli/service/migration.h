@@ -70,8 +70,10 @@ struct migration {
 	json_int_t volume_bytes;
 	bool volume_exists, volume_complete;
 	const char *volume_group, *empty_disk;
-	bool lacks_group[2]; /* The volume group must be created on `empty_disk`. */
-			     /* The unused, complete volumes of one directory each. */
+	bool lacks_group[2];	 /* The volume group must be created on `empty_disk`. */
+	json_t *planned_volumes; /* the cluster's volumes on which the plan is based */
+
+	/* The unused, complete volumes of one directory each. */
 	struct service_volume_list direct_volumes;
 };
 
@@ -127,6 +129,8 @@ struct service_volume_list service_list_volumes(const struct service *s, const c
 void service_use_volume(struct migration *m, const char *name);
 /* Takes over the volumes that an earlier run has left. */
 void service_adopt_volumes(struct service *s);
+/* Whether a volume was created, deleted or given other notes since service_adopt_volumes(). */
+bool service_volumes_have_changed(const struct service *s);
 /* Takes over the volume of another unit's guard, if that volume exists and is unused. */
 void service_adopt_volume_of_guard(struct service *s, const struct guard *guard);
 void service_name_volume(struct service *s);

@@ -125,8 +125,31 @@ static void adopt_volume(struct service *s, const struct service_volume *volume)
 	m->volume_bytes = volume->bytes;
 }
 
+/* Returns the notes of all volumes that are not deleted, by name. */
+static json_t *collect_volume_notes(const struct service *s)
+{
+	const json_t *list = call_agent(s->cli, "VolumeList", json_object(), CALL_TIMEOUT_US);
+	json_t *notes = message_keep(json_object());
+	const json_t *entry;
+
+	field_each (entry, list, "volumes")
+		if (!field_get_int(entry, "deleted_wall_us"))
+			(void)json_object_set_new(notes, field_get_string(entry, "name"),
+						  json_string(field_get_string(entry, "notes")));
+	return notes;
+}
+
+bool service_volumes_have_changed(const struct service *s)
+{
+	const json_t *planned = s->migration->planned_volumes;
+
+	return planned && !json_equal(planned, collect_volume_notes(s));
+}
+
 void service_adopt_volumes(struct service *s)
 {
+	s->migration->planned_volumes = collect_volume_notes(s);
+
 	const struct service_volume_list volumes = service_list_volumes(s, s->unit);
 
 	each_item (volume, volumes) {

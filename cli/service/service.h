@@ -115,6 +115,7 @@ enum apply_output {
 /* Runs `config apply` with one `option`, or NULL. Returns as service_run_command() does. */
 json_t *service_apply_text(struct cli *cli, const char *text, const char *option,
 			   enum apply_output output);
+/* Ignores the managed part, which `config apply` never overwrites. */
 bool service_is_config_active(struct cli *cli, const char *expected);
 
 /*

@@ -6,6 +6,7 @@
 #include "cli/text.h"
 #include "cli/tool.h"
 #include "include/status.h"
+#include "lib/util/conftext.h"
 #include "lib/util/file.h"
 
 #include <errno.h>
@@ -179,7 +180,7 @@ bool service_is_config_active(struct cli *cli, const char *expected)
 {
 	_cleanup_free_ char *text = config_fetch_text(cli);
 
-	return strcmp(text, expected) == 0;
+	return conftext_admin_parts_equal(text, expected);
 }
 
 static const int interrupting_signals[] = {SIGINT, SIGTERM, SIGHUP};

@@ -23,8 +23,6 @@
 #define CONFIG_INTERVAL_MIN MS(10)
 #define CONFIG_INTERVAL_MAX SECONDS(60)
 #define CONFIG_DURATION_MAX (24 * 3600 * USEC_PER_SEC)
-#define CONFIG_MANAGED_HEADER \
-	"# Holdfast writes what follows. To change it: holdfast volume --help\n"
 
 /* ---- values ---- */
 

@@ -5,32 +5,16 @@
  * change this part through commands such as `holdfast volume create`.
  */
 #include "lib/config/read.h"
+#include "lib/util/conftext.h"
 
 #include <string.h>
 
-#define MANAGED_START "managed = {"
-
 /* ---- the text of the managed part ---- */
-
-/* Returns the start of the managed part, or the end of the text if there is none. */
-static const char *find_managed_part(const char *text)
-{
-	const char *line = text, *before = text;
-
-	while (strncmp(line, MANAGED_START, strlen(MANAGED_START)) != 0) {
-		before = line;
-		line += strcspn(line, "\n");
-		if (!*line)
-			return line;
-		line++;
-	}
-	return strncmp(before, CONFIG_MANAGED_HEADER, strlen(CONFIG_MANAGED_HEADER)) == 0 ? before
-											  : line;
-}
 
 char *config_replace_managed_part(const char *text, const char *from)
 {
-	const char *theirs = find_managed_part(from), *ours = find_managed_part(text);
+	const char *theirs = conftext_find_managed_part(from),
+		   *ours = conftext_find_managed_part(text);
 	size_t n = (size_t)(ours - text);
 	bool open = n > 0 && text[n - 1] != '\n';
 	char *ret;

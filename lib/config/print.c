@@ -4,6 +4,7 @@
  * over this text.
  */
 #include "lib/config/change.h"
+#include "lib/util/conftext.h"
 
 #include <string.h>
 

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Pre-check of configuration text before libconfig parses it. */
+/* Inspects configuration text without libconfig. */
 #include "lib/util/conftext.h"
 #include "lib/util/errmsg.h"
 
 #include <errno.h>
-#include <stdbool.h>
 #include <string.h>
 
 #define DEPTH_MAX 16
@@ -220,4 +219,37 @@ const char *conftext_diagnose_line(const char *text, unsigned int line)
 			cause = diagnose_token(before, at);
 	}
 	return cause;
+}
+
+/* ---- the managed part ---- */
+
+#define MANAGED_START "managed = {"
+
+const char *conftext_find_managed_part(const char *text)
+{
+	const char *line = text, *before = text;
+
+	while (strncmp(line, MANAGED_START, strlen(MANAGED_START)) != 0) {
+		before = line;
+		line += strcspn(line, "\n");
+		if (!*line)
+			return line;
+		line++;
+	}
+	return strncmp(before, CONFIG_MANAGED_HEADER, strlen(CONFIG_MANAGED_HEADER)) == 0 ? before
+											  : line;
+}
+
+static size_t admin_part_length(const char *text)
+{
+	size_t n = (size_t)(conftext_find_managed_part(text) - text);
+
+	return n && text[n - 1] == '\n' ? n - 1 : n;
+}
+
+bool conftext_admin_parts_equal(const char *a, const char *b)
+{
+	size_t n = admin_part_length(a);
+
+	return n == admin_part_length(b) && memcmp(a, b, n) == 0;
 }

@@ -18,6 +18,7 @@
 
 #include "lib/util/cleanup.h"
 
+#include <stdbool.h>
 #include <stddef.h>
 
 struct conftext_problem {
@@ -44,5 +45,17 @@ void conftext_remove_trailing_commas(char *text);
  * so it never reveals a secret in the text.
  */
 const char *conftext_diagnose_line(const char *text, unsigned int line);
+
+/*
+ * A configuration text has two parts. The administrator writes the first. The daemons write the
+ * managed part at its end, and may change it at any time, for example once a deleted volume is gone.
+ */
+#define CONFIG_MANAGED_HEADER \
+	"# Holdfast writes what follows. To change it: holdfast volume --help\n"
+
+/* Returns the start of the managed part in `text`, or the end of the text if there is none. */
+const char *conftext_find_managed_part(const char *text);
+/* Whether two texts are equal outside their managed parts, apart from a final newline. */
+bool conftext_admin_parts_equal(const char *a, const char *b);
 
 #endif

@@ -5,6 +5,7 @@
  */
 
 #include "include/config_replicas.h"
+#include "lib/util/conftext.h"
 #include "tests/unit/config_text.h"
 
 #define FILE_PATH "tests/golden/config/good-volumes.conf"
@@ -158,6 +159,16 @@ TEST(join_replaces_managed_part)
 		assert_string_equal(joined, cases[i].joined);
 		free(joined);
 	}
+}
+
+TEST(comparison_of_texts_can_ignore_the_managed_part)
+{
+	const char *text = "a = 1;\n" CONFIG_MANAGED_HEADER "managed = { old };\n";
+
+	assert_true(conftext_admin_parts_equal(text, "a = 1;\nmanaged = { new };\n"));
+	assert_true(conftext_admin_parts_equal(text, "a = 1;"));
+	assert_false(conftext_admin_parts_equal(text, "a = 2;\nmanaged = { old };\n"));
+	assert_false(conftext_admin_parts_equal(text, "a = 1;\nb = 2;\n"));
 }
 
 /* The heading comment is added and replaced together with the managed part. */

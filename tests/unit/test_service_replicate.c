@@ -44,6 +44,7 @@ static struct world {
 	int rsync_status[2];	    /* of each pass, if not 0 */
 	bool copy_is_terminated;    /* in its last pass */
 	bool config_is_refused;
+	const char *notes_after_plan; /* of a volume that appears during the prompt */
 	bool has_volume;       /* The group has mounted the volume, and --replicate is not given. */
 	const char *more_data; /* the value of --data */
 	bool finds_no_data;    /* --replicate names no directory, and the search finds none */
@@ -358,6 +359,8 @@ static enum cli_exit plan_and_replicate(struct cli *cli, const struct cli_args *
 	}
 	service_read_storage_options(&s, args);
 	service_plan_migration(&s, args);
+	if (w->notes_after_plan)
+		(void)strcpy(w->notes, w->notes_after_plan);
 	service_carry_out_plan(&s);
 	return CLI_OK;
 }
@@ -625,6 +628,14 @@ TEST(service_that_has_moved_meanwhile_is_not_switched, setup, teardown)
 	w->is_protected = true;
 	w->owner_later = "n2";
 	expect_undone("has moved");
+}
+
+TEST(volume_that_another_command_has_created_meanwhile_is_not_touched, setup, teardown)
+{
+	w->notes_after_plan = "{\"unit\": \"app.service\"}";
+	assert_non_null(strstr(replicate(CLI_FAILED), "has changed meanwhile"));
+	assert_string_equal(w->notes, w->notes_after_plan);
+	assert_int_equal(w->passes, 0);
 }
 
 /* ---- after the point of no return ---- */

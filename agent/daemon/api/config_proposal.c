@@ -11,13 +11,12 @@
 #include "include/net.h"
 #include "include/status.h"
 #include "lib/util/clock.h"
+#include "lib/util/conftext.h"
 
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-
-#define MANAGED_BEGIN "managed = {" /* start of the daemon-maintained section */
 
 /* ---- reload, hot restart or cluster stop ---- */
 
@@ -173,14 +172,6 @@ int config_proposal_load(const struct config_txn *txn, const char *text,
 	return r;
 }
 
-bool config_proposal_keeps_admin_part(const char *a, const char *b)
-{
-	_cleanup_free_ char *one = config_replace_managed_part(a, MANAGED_BEGIN);
-	_cleanup_free_ char *other = config_replace_managed_part(b, MANAGED_BEGIN);
-
-	return one && other && strcmp(one, other) == 0;
-}
-
 int config_proposal_submit(const struct config_txn *txn, const struct config_proposal *p,
 			   struct worker_job job)
 {
@@ -208,7 +199,7 @@ int config_proposal_submit(const struct config_txn *txn, const struct config_pro
 	 * Also pass the active and the previous text, so that the worker can warn if the
 	 * administrator has edited an outdated copy of the file.
 	 */
-	if (txn->previous_text && !config_proposal_keeps_admin_part(txn->text, p->text)) {
+	if (txn->previous_text && !conftext_admin_parts_equal(txn->text, p->text)) {
 		(void)snprintf(generation, sizeof generation, "%" PRIu64, txn->generation);
 		r = asprintf(&texts, "%s%c%s%c%s", p->text, '\0', txn->text, '\0',
 			     txn->previous_text);

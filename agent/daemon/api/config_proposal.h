@@ -44,8 +44,6 @@ void config_proposal_warn_of_edits(const struct config_txn *txn, const struct co
 
 /* Whether the cluster has agreed on `config`, and this node has yet to apply it. */
 bool config_proposal_is_agreed(const struct daemon_context *ctx, const struct config *config);
-/* Whether two texts are equal outside the daemon-maintained section. False if out of memory. */
-bool config_proposal_keeps_admin_part(const char *a, const char *b);
 
 /* Return a new reply of ConfigPrepare for a valid or an invalid text, or NULL if out of memory. */
 json_t *config_proposal_to_json(const struct config_txn *txn, const struct config_proposal *p,

@@ -17,6 +17,7 @@
 #include "include/config_values.h"
 #include "include/config_tiebreakers.h"
 #include "lib/util/clock.h"
+#include "lib/util/conftext.h"
 #include "lib/util/log.h"
 #include "lib/util/utf8.h"
 
@@ -376,7 +377,7 @@ void config_txn_complete(struct config_txn *txn, ha_time now)
 {
 	uint64_t generation = txn->due_generation;
 
-	txn->install_managed = config_proposal_keeps_admin_part(txn->text, txn->pending.text);
+	txn->install_managed = conftext_admin_parts_equal(txn->text, txn->pending.text);
 
 	free(txn->previous_text);
 	txn->previous_text = txn->text;
