@@ -49,7 +49,9 @@ def test_profiles_find_a_syntax_error(use_cluster):
 
     c.run('n1', 'touch /root/began')
     sound = {unit: rehearse(unit)['findings'] for _, unit, _ in TESTED}
-    written = c.run('n1', 'find /etc /var /run -newer /root/began ! -path "*/journal/*"')
+    # Other tests add packages to the repository that all machines share.
+    ignored = '! -path "*/journal/*" ! -path "/var/cache/holdfast-test/*"'
+    written = c.run('n1', f'find /etc /var /run -newer /root/began {ignored}')
     for _, unit, file in TESTED:
         # MariaDB starts despite a syntax error in an included file, but not with an unknown option.
         line = 'wrong=1' if unit == 'mariadb' else '[wrong {'
