@@ -30,6 +30,7 @@ MODELS = {
     'x_': 'storage_fence.pml',
     'p_': 'parking.pml',
     'h_': 'parking_pair.pml',
+    'n_': 'voters.pml',
 }
 
 # Maps the name of each model configuration to its preprocessor definitions. HOSTS is the mask of
@@ -86,6 +87,11 @@ CONFIGURATIONS = {
     'h_disk_last': 'A=1',
     'h_arbiter_first': 'A=0 ARBITER EMAX=5',
     'h_arbiter_last': 'A=1 ARBITER EMAX=5',
+    'n_steps': 'WRITES=5',
+    'n_lease_first': 'LEASES HOLDER=0',
+    'n_lease_last': 'LEASES HOLDER=2',
+    'n_restart': 'RESTARTS=1',
+    'n_lost': 'LOSSES=1',
 }
 # Configurations with larger bounds, which are checked only with FULL=1. They need up to 7 GB each.
 FULL_CONFIGURATIONS = {
@@ -159,6 +165,12 @@ MUTANTS = {
     'f_unproven': '',
     'f_waive_kept': '',
     'f_older_life': '',
+    'n_no_joint': '',
+    'n_either': 'LEASES',
+    'n_memory': 'WRITES=5 RESTARTS=1',
+    'n_old_lease': 'WRITES=5 LEASES',
+    'n_unconfirmed': 'WRITES=5 LEASES HOLDER=2',
+    'n_lost_votes': 'WRITES=5 LOSSES=1',
     'f_with_head': '',
     'f_with_kept': '',
     'f_waive_without': 'LEAVE',
