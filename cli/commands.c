@@ -326,6 +326,13 @@ static const struct cli_option fence_confirm_options[] = {
 	{0},
 };
 
+static const struct cli_option force_quorum_options[] = {
+	{"i-checked-that-they-are-off", 0, NULL,
+	 "confirm that you have verified that the unreachable nodes are powered off"},
+	{"accept-data-loss", 0, NULL, "use the data on this node even if they may be stale"},
+	{0},
+};
+
 static const struct cli_option apply_options[] = {
 	YES_OPTION,
 	{"stop-groups", 0, NULL, "restart groups whose resources change, without asking"},
@@ -601,6 +608,10 @@ const struct cli_command cli_commands[] = {
 	{"cluster reboot", "", 0, 0, "stop all groups and reboot all nodes", ACCEPTED, stop_options,
 	 cli_run_change_command,
 	 CONFIRMED_CHANGE("ClusterReboot", "cluster", NULL, "Reboot", "rebooted")},
+	{"cluster force-quorum", "", 0, 0, "let this node serve although too many nodes are off",
+	 "Without --i-checked-that-they-are-off, the command only shows what this node knows "
+	 "about its data.",
+	 force_quorum_options, cli_cluster_force_quorum, NULL},
 	{"fence status", "[NODE]", 0, 1, "show the fence devices and running fence operations",
 	 "Exit status: 0 if all devices work and are verified and no node is being fenced, 3 if "
 	 "holdfastd is unreachable, and 1 otherwise.",

@@ -13,7 +13,9 @@
 #include "include/record_codec.h"
 
 #define WIRE_MAGIC 0x48466862U /* "HFhb" in ASCII */
-#define WIRE_MAJOR 5
+#define WIRE_MAJOR 6
+/* The version that a node sends while all nodes vote (V16). */
+#define WIRE_MAJOR_ALL_VOTERS 5
 /*
  * The oldest supported major version of the heartbeat format. A node sends this version as long as
  * it uses none of the fields for multi-site clusters.
@@ -59,8 +61,9 @@ _Static_assert(SECTION_END_ - SECTION_GROUPS == HB_RECORD_SECTIONS, "include/hb.
 #define SECTION_BYTES	 3
 #define REQUEST_ID_BYTES 13
 /* The size of the version and request ID that start each desired-state record. */
-#define RECORD_HEADER_BYTES (12 + REQUEST_ID_BYTES)
-#define HB_HEADER_BYTES	    (148 + RECORD_HEADER_BYTES + 23)
+#define RECORD_HEADER_BYTES    (12 + REQUEST_ID_BYTES)
+#define HB_HEADER_BYTES	       (148 + RECORD_HEADER_BYTES + 23)
+#define HB_HEADER_VOTERS_BYTES (HB_HEADER_BYTES + CLUSTER_VOTERS_BYTES)
 /* The size of the heartbeat header in version WIRE_MAJOR_NO_SITES. */
 #define HB_HEADER_OLD_BYTES (HB_HEADER_BYTES - 6)
 /*

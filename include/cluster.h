@@ -197,7 +197,19 @@ struct cluster_desired {
 	bool changes_takeover;
 	uint8_t site;	    /* enum site_role */
 	uint32_t site_term; /* number of the site switchover that assigned this role; 0: none */
+	/*
+	 * The nodes whose votes count; 0: all. The two sets differ while the voters change, and a
+	 * quorum then needs a majority of each (docs/design/voters.md, V10 and V11).
+	 */
+	node_mask voters, next_voters;
+	/* Quorum was forced, and an absent node may have newer records of volumes (V17). */
+	bool may_lack_records;
 };
+
+static inline bool cluster_has_reduced_voters(const struct cluster_desired *record)
+{
+	return record->voters || record->next_voters;
+}
 
 /* The desired state of one monitor. */
 struct monitor_desired {
@@ -589,6 +601,11 @@ enum request_kind {
 	REQUEST_GROUP_SUSPEND, /* begins maintenance mode for one group (O8) */
 	REQUEST_GROUP_RESUME,
 	REQUEST_GROUP_CLEAR_LEAK, /* K23 */
+	/*
+	 * Makes the receiving node the only voter, and is never forwarded (V17). request.value is
+	 * the Unix time in seconds, and `force` accepts a loss of data.
+	 */
+	REQUEST_FORCE_QUORUM,
 	REQUEST_KIND_COUNT_
 };
 

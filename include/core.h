@@ -502,6 +502,8 @@ struct core_action {
 			uint64_t number;
 			uint64_t epoch;	    /* epoch of the view in which the lease was acquired */
 			uint64_t installed; /* epoch of the installed view */
+			/* Grants must not extend the lease in the kernel (V14). */
+			bool daemon_only;
 		} lease;
 		struct event event;
 		struct {
@@ -738,7 +740,9 @@ struct core_self_info {
 	node_mask proposed;
 	/* votes of all configured nodes, and of the members of the installed view */
 	uint32_t votes_total, votes_view;
-	bool holds_nothing; /* Every group is OFFLINE here. */
+	node_mask voters;      /* the only nodes whose votes count at present (V10); 0: all */
+	bool may_lack_records; /* An absent node may know more than a forced quorum would (V17). */
+	bool holds_nothing;    /* Every group is OFFLINE here. */
 	/* Every group is OFFLINE here, or is parked or stopping behind the lease filter (W2). */
 	bool offline_or_contained;
 	/* Only an answer from a parked group's disk is missing for that (L43). */
@@ -1045,6 +1049,17 @@ struct core_volume_info {
 	struct volume_observed on[NODES_MAX];
 };
 void core_get_volume_info(const struct core *core, uint8_t volume, struct core_volume_info *ret);
+
+/* What this node would know about its replica of a volume if quorum were forced now (V17). */
+enum forced_replica {
+	FORCED_REPLICA_NONE, /* The volume has no data yet. */
+	FORCED_REPLICA_CURRENT,
+	/* This node has no replica, or another reachable node may have a better one. */
+	FORCED_REPLICA_ELSEWHERE,
+	FORCED_REPLICA_MAYBE_STALE,
+	FORCED_REPLICA_STALE,
+};
+enum forced_replica core_judge_forced_replica(const struct core *core, uint8_t volume);
 
 /*
  * The record of a promotable clone (G71 to G78). Its positions are the sequence numbers of the

@@ -118,6 +118,10 @@ enum event_id {
 	EVENT_LEASE_STARVED = 330, /* Grants arrive too late to sustain a lease (L21). */
 	EVENT_LEASE_STARVED_END = 331,
 	EVENT_LEASE_UNSTABLE = 332, /* The lease is repeatedly lost for a short time (L22). */
+	/* 34x: voters (docs/design/voters.md) */
+	EVENT_VOTERS_REDUCED = 340,
+	EVENT_VOTERS_RESTORED = 341,
+	EVENT_QUORUM_FORCED = 342,
 	/* 35x: fencing (docs/design/fencing.md) */
 	EVENT_FENCE_REQUESTED = 350, /* A node was chosen to carry out the fencing. */
 	EVENT_FENCE_DELAYED = 351,

@@ -155,6 +155,8 @@ void hb_bpf_record_heartbeat(struct hb_bpf *kernel, uint64_t sequence, ha_time n
  */
 void hb_bpf_set_lease(struct hb_bpf *kernel, uint64_t number, ha_time until, uint64_t epoch,
 		      uint64_t installed);
+/* Sets whether grants are kept from extending the lease in the kernel (V14). */
+void hb_bpf_ignore_grants(struct hb_bpf *kernel, bool ignore);
 /*
  * Sets the peers to which the kernel may grant leases (CORE_ACTION_DELEGATE, rules K8, K9). For
  * each of the other nodes, `ret_granted_at` receives the time of the kernel's last grant.

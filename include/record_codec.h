@@ -66,6 +66,29 @@ static inline void codec_cluster_record(struct codec *c, struct cluster_desired 
 		record->site_term = 0;
 }
 
+/* Returns true if the record uses the fields of V10 and V17, which version 0.10.0 cannot read. */
+static inline bool cluster_needs_voter_format(const struct cluster_desired *record)
+{
+	return cluster_has_reduced_voters(record) || record->may_lack_records;
+}
+
+#define CLUSTER_VOTERS_BYTES 9
+
+/* Encodes or decodes these fields. A format has them only if they are `present` and in use. */
+static inline void codec_cluster_voters(struct codec *c, struct cluster_desired *record,
+					bool present)
+{
+	if (present) {
+		codec_u32(c, &record->voters);
+		codec_u32(c, &record->next_voters);
+		codec_bool(c, &record->may_lack_records);
+		codec_validate(c, cluster_needs_voter_format(record));
+	} else if (c->is_reader) {
+		record->voters = record->next_voters = 0;
+		record->may_lack_records = false;
+	}
+}
+
 /* Returns the length of `stopped` in bytes, without trailing zeros. */
 static inline uint8_t stopped_bitmap_length(const struct group_desired *record)
 {

@@ -62,9 +62,16 @@ static inline enum request_object_type request_kind_object_type(uint8_t kind)
 		[REQUEST_GROUP_SUSPEND] = REQUEST_ON_GROUP,
 		[REQUEST_GROUP_RESUME] = REQUEST_ON_GROUP,
 		[REQUEST_GROUP_CLEAR_LEAK] = REQUEST_ON_GROUP,
+		[REQUEST_FORCE_QUORUM] = REQUEST_ON_NODE,
 	};
 
 	return kind < REQUEST_KIND_COUNT_ ? types[kind] : REQUEST_ON_NOTHING;
+}
+
+/* Returns whether the receiving node executes a request of this kind itself (X11, V17). */
+static inline bool request_kind_is_local(uint8_t kind)
+{
+	return kind == REQUEST_FENCE_CONFIRM || kind == REQUEST_FORCE_QUORUM;
 }
 
 /* Returns whether `kind` begins or ends standby or maintenance mode of a node or group. */

@@ -76,6 +76,7 @@ FIELD(cluster, FLAG, memory_locked,
 FIELD(cluster, JSON, warnings, METRIC("warnings", "Number of active warnings of this node."))
 FIELD(cluster, JSON, verdict)
 FIELD(cluster, JSON, view)
+FIELD(cluster, JSON, voters)
 FIELD(cluster, JSON, arbiters)
 FIELD(cluster, JSON, quorum_disk)
 FIELD(cluster, JSON, fencing)

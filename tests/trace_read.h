@@ -117,6 +117,7 @@ static inline bool is_request_valid(const struct hb_limits *limits, const struct
 	case REQUEST_NODE_SHUTDOWN:
 	case REQUEST_NODE_REBOOT:
 	case REQUEST_FENCE_CONFIRM:
+	case REQUEST_FORCE_QUORUM:
 	case REQUEST_NODE_STANDBY:
 	case REQUEST_NODE_UNSTANDBY:
 	case REQUEST_NODE_SUSPEND:

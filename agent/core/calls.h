@@ -15,14 +15,14 @@
  *   site/site_role.c, restore.c, quorum/down_record.c, quorum/down_confirm.c, quorum/even_split.c,
  *   placement/eligibility.c, placement/colocation.c, placement/ordering.c,
  *   placement/config_pause.c, placement/select_node.c, placement/retry.c, quorum/arbiter_probe.c,
- *   placement/owner_wait.c, placement/leak.c, group/parking.c, group/unmanaged.c,
+ *   quorum/voters.c, placement/owner_wait.c, placement/leak.c, group/parking.c, group/unmanaged.c,
  *   group/final_action.c, replica/replica_local.c, group/group.c, group/storage_loss.c,
  *   group/recovery.c, quorum/lease.c, replica/hung_disk.c, membership/offload.c,
  *   membership/bpf_probe.c, membership/failure_detector.c, membership/node_mode.c,
- *   membership/state_loss.c, quorum/qdisk_priority.c, quorum/qdisk_slots.c, quorum/qdisk.c,
- *   membership/view.c, fence/fence_exec.c, fence/power_on.c, fence/fence_plan.c, group/monitor.c,
- *   request_cluster.c, request.c, placement/auto_move.c, placement/scheduler.c, persist.c,
- *   membership/heartbeat.c, membership/heartbeat_tx.c, invariants.c, core.c
+ *   membership/state_loss.c, quorum/qdisk_priority.c, quorum/forced_quorum.c, quorum/qdisk_slots.c,
+ *   quorum/qdisk.c, membership/view.c, fence/fence_exec.c, fence/power_on.c, fence/fence_plan.c,
+ *   group/monitor.c, request_cluster.c, request.c, placement/auto_move.c, placement/scheduler.c,
+ *   persist.c, membership/heartbeat.c, membership/heartbeat_tx.c, invariants.c, core.c
  */
 #include "agent/core/state.h"
 
@@ -115,7 +115,10 @@ node_mask node_set_staying_without(const struct core *c, unsigned int node);
 bool node_has_reboot_lock(const struct core *c, unsigned int node);
 bool node_has_critical_error(const struct core *c, unsigned int node);
 bool node_has_monitor_error(const struct core *c, unsigned int node);
-bool node_local_groups_offline(const struct core *c); /* Whether every group is OFFLINE here. */
+bool node_local_groups_offline(const struct core *c);
+/* Whether `node` reports a group that has neither stopped nor failed to stop. */
+bool node_has_active_groups(const struct core *c,
+			    unsigned int node); /* Whether every group is OFFLINE here. */
 /* Whether `node` reports the group as OFFLINE, although it has only blocked the group (U15c). */
 bool node_stops_released_group(const struct core *c, uint16_t group, unsigned int node);
 /*

@@ -67,11 +67,13 @@ static const char *find_violation(const struct core *c)
 {
 	REQUIRE(local_hb(c)->accepted.epoch <= local_hb(c)->promised);
 	REQUIRE(local_hb(c)->installed.epoch <= local_hb(c)->accepted.epoch);
-	/* During a membership change, a view that is about to end may lack a quorum (J6). */
+	/* While nodes or voters change, a view that is about to end may lack a quorum (J6, V11). */
 	REQUIRE(!local_hb(c)->installed.epoch ||
 		votes_is_majority(c, local_hb(c)->installed.members) ||
 		votes_is_decidable_half(c, local_hb(c)->installed.members) ||
-		arbiter_in_single_node_view(c) || c->desired.cluster.changes_members);
+		arbiter_in_single_node_view(c) || c->desired.cluster.changes_members ||
+		cluster_has_reduced_voters(&c->desired.cluster) ||
+		c->desired.cluster.version.epoch > local_hb(c)->installed.epoch);
 	REQUIRE(!(c->quorum.discounted & ~c->quorum.synced_peers) &&
 		!node_mask_has(c->quorum.synced_peers, c->self));
 	REQUIRE(c->lease.valid == (local_hb(c)->lease_epoch != 0));

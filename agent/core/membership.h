@@ -55,6 +55,7 @@ node_mask member_change_removed_nodes(const struct core *c, const struct core_co
 void member_change_migrate_state(const struct core *old, struct core *c);
 /* Returns whether lease grants from `node` count toward this node's lease. */
 bool member_change_grants_count(const struct core *c, unsigned int node);
+bool member_change_peer_has_other_voters(const struct core *c, unsigned int node);
 bool member_change_sender_is_newer(const struct core *c, const struct heartbeat_header *h);
 /* Returns the cluster record with the newest configuration on which a quorum has agreed. */
 const struct cluster_desired *member_change_newest_record(const struct core *c);

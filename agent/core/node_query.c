@@ -187,6 +187,17 @@ bool node_stops_released_group(const struct core *c, uint16_t group, unsigned in
 	return false;
 }
 
+bool node_has_active_groups(const struct core *c, unsigned int node)
+{
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
+		uint8_t state = c->peers[node].groups[g].state;
+
+		if (state != GROUP_OFFLINE && state != GROUP_STOP_FAILED)
+			return true;
+	}
+	return false;
+}
+
 bool node_local_groups_offline(const struct core *c)
 {
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)

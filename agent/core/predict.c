@@ -146,6 +146,12 @@ static bool run_pass(struct predictor *f, unsigned int lost)
 	return changed;
 }
 
+/* A node can give up its vote only once the absent nodes are confirmed down (V12, V13). */
+static bool could_give_up_vote(const struct predictor *f, node_mask staying)
+{
+	return f->loss == LOSS_CLEAN_STOP && !f->unfenced && voters_may_reduce_to(f->real, staying);
+}
+
 static enum outage_cause predict_quorum(const struct predictor *f, unsigned int lost)
 {
 	const struct core *c = f->real;
@@ -155,7 +161,7 @@ static enum outage_cause predict_quorum(const struct predictor *f, unsigned int 
 	node_mask_for_each (n, local_hb(c)->installed.members)
 		if (connectivity_lacks_lease(c, n))
 			staying &= ~node_bit(n); /* Its own grants arrive too late as well (L21). */
-	if (votes_is_majority(c, staying))
+	if (votes_is_majority(c, staying) || could_give_up_vote(f, staying))
 		return OUTAGE_NONE;
 	if (c->cfg.arbiter ? !staying : !votes_is_decidable_half(c, staying))
 		return OUTAGE_NO_MAJORITY;

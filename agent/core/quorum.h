@@ -72,7 +72,14 @@ void votes_load_from_config(struct core *c);
 node_mask votes_all_nodes(const struct core *c);
 uint32_t votes_sum(const struct core *c, node_mask mask);
 node_mask votes_voting_nodes(const struct core *c);
+/* Whether `mask` has more than half of the votes of `voters`, or of all nodes if that is 0. */
+bool votes_is_majority_of(const struct core *c, node_mask mask, node_mask voters);
+/* Whether `mask` is a majority of the voters and, while they change, of the next voters (V11). */
 bool votes_is_majority(const struct core *c, node_mask mask);
+/* Whether `mask` is a majority of either set, and so for a node that is a step behind or ahead. */
+bool votes_could_be_majority(const struct core *c, node_mask mask);
+/* Whether an arbiter, fencing or a quorum disk is configured to decide even splits. */
+bool votes_has_tie_breaker(const struct core *c);
 /* Whether lease expiry is not enough to confirm a node down (Q4, J9). */
 bool votes_takeover_needs_fencing(const struct core *c);
 /* Returns whether fencing is the tie-breaker when the votes are split evenly (X8, J9). */
@@ -153,6 +160,8 @@ bool split_half_sustains_lease(const struct core *c, node_mask mask);
 void split_discount_down_voters(struct core *c);
 void split_restore_votes(struct core *c, node_mask members);
 void split_reset_state(struct core *c);
+/* Returns an epoch from a range that only this node uses. `seconds` is the Unix time (X11). */
+uint64_t split_next_private_epoch(const struct core *c, uint64_t seconds);
 /* Applies an administrator's confirmation that a node is off. Returns an enum reply_code. */
 uint8_t split_handle_admin_confirm(struct core *c, const struct request *r);
 
@@ -194,6 +203,8 @@ void lease_check_for_exclusion(struct core *c, uint8_t node, const struct heartb
 bool lease_check_newer_record(struct core *c, uint8_t node, const struct record_version *theirs,
 			      const struct record_version *ours);
 void lease_terminate(struct core *c);
+/* Whether a change of the voters must wait, because the lease still rests on the old ones (V14). */
+bool lease_delays_voter_change(const struct core *c);
 /* Ends our lease, because `node` has installed a view of this epoch without us. */
 void lease_end_on_exclusion(struct core *c, uint8_t node, uint64_t epoch);
 /*
@@ -249,6 +260,20 @@ ha_time qdisk_peer_lock_expiry(const struct core *c, unsigned int n);
  * when done, 0 if the slot must be read again, and -EBUSY if another machine writes to the slot.
  */
 _must_check_ int qdisk_inherit_local_slot(struct core *c, const struct qdisk_heartbeat *slot);
+
+/* ---- agent/core/quorum/voters.c: reducing and restoring the voters ---- */
+/* Whether the members in `staying` may become the only voters when the others leave (V13). */
+bool voters_may_reduce_to(const struct core *c, node_mask staying);
+/* Takes the next step of a change (V12). Only a node that may write records calls this. */
+void voters_update_record(struct core *c);
+/* Whether this leaving node must stay until the other members no longer need its vote (V13). */
+bool voters_delay_leave(const struct core *c);
+
+/* ---- agent/core/quorum/forced_quorum.c: quorum for the last node ---- */
+/* Whether the unreachable nodes may have written records that no reachable node knows (V17). */
+bool forced_quorum_may_lack_records(const struct core *c);
+/* Executes REQUEST_FORCE_QUORUM, and returns an enum reply_code. */
+uint8_t forced_quorum_handle_request(struct core *c, const struct request *r);
 
 /* ---- agent/core/quorum/qdisk.c: acquiring and renewing the quorum disk lock ---- */
 void qdisk_on_peer_records(struct core *c, const struct core_event *event);

@@ -26,9 +26,12 @@ static uint64_t hash_cluster_record(uint64_t h, const struct cluster_desired *re
 				  (uint64_t)record->changes_members << 32 |
 				  (uint64_t)record->site << 24 | (uint64_t)record->mode << 16 |
 				  record->ratio);
-	/* Nodes of different versions compare the digest, so a term of 0 must stay left out. */
+	/* Nodes of different versions compare the digest, so new fields are left out while 0. */
 	if (record->site_term)
 		h = hash64_u64(h, record->site_term);
+	if (cluster_has_reduced_voters(record) || record->may_lack_records)
+		h = hash64_u64(hash64_u64(h, (uint64_t)record->voters << 32 | record->next_voters),
+			       record->may_lack_records);
 	return hash64_u64(hash64_u64(h, record->config_generation), record->config_hash);
 }
 

@@ -70,6 +70,7 @@ static const struct {
 	[REQUEST_GROUP_SUSPEND] = {false, cluster_handle_group_maintenance},
 	[REQUEST_GROUP_RESUME] = {false, cluster_handle_group_maintenance},
 	[REQUEST_GROUP_CLEAR_LEAK] = {false, leak_handle_clear_request},
+	[REQUEST_FORCE_QUORUM] = {false, NULL}, /* handled locally */
 };
 
 static enum request_object_type get_object_type(const struct request *r)
@@ -265,6 +266,8 @@ void request_submit(struct core *c, const struct core_event *event)
 	} else if (r.kind == REQUEST_FENCE_CONFIRM) {
 		/* An administrator's confirmation that a node is off is handled locally. */
 		reply_to_client(c, event->request.token, &r, split_handle_admin_confirm(c, &r));
+	} else if (r.kind == REQUEST_FORCE_QUORUM) {
+		reply_to_client(c, event->request.token, &r, forced_quorum_handle_request(c, &r));
 	} else if (!force && is_unverified_move(c, &r)) {
 		reply_to_client(c, event->request.token, &r, REPLY_STALE_REPLICA);
 	} else if (!is_known_to_all_nodes(c, r.kind)) {

@@ -126,10 +126,10 @@ static node_mask members_with_config(const struct core *c, uint64_t hash, bool r
  */
 static bool may_change_membership(const struct core *c)
 {
-	bool halves = c->cfg.arbiter || c->cfg.fence_tie || c->cfg.disk_timeout_us;
+	bool halves = votes_has_tie_breaker(c);
 	node_mask members = local_hb(c)->installed.members;
 
-	return votes_is_majority(c, members) &&
+	return votes_is_majority(c, members) && !cluster_has_reduced_voters(&c->desired.cluster) &&
 	       !(halves && (votes_voting_nodes(c) & ~members & ~c->reconfig.removes)) &&
 	       down_all_confirmed(c, c->reconfig.removes) &&
 	       (!c->reconfig.changes_takeover ||
@@ -233,7 +233,7 @@ static bool are_absent_voters_down(const struct core *c)
 static bool is_change_durable_everywhere(const struct core *c)
 {
 	return (local_hb(c)->installed.epoch && records_durability(c) == DURABLE_EVERYWHERE &&
-		are_absent_voters_down(c)) ||
+		!cluster_has_reduced_voters(&c->desired.cluster) && are_absent_voters_down(c)) ||
 	       ((c->desired.cluster.changes_takeover || c->cfg.disk_timeout_us) &&
 		c->reconfig.durable_generation == c->desired.cluster.config_generation);
 }
@@ -409,6 +409,13 @@ static uint8_t check_leave_is_safe(const struct core *c, uint8_t node)
 		return REPLY_NONE;
 	bool needed = c->cfg.nodes[node].votes && !votes_keep_quorum_after_leave(c, staying);
 	bool stuck = fence_has_unfenceable_node(c);
+
+	/* The node gives up its vote, but only when the absent nodes are confirmed down (V12). */
+	if (needed && voters_may_reduce_to(c, staying)) {
+		if (down_nodes_needing_fencing(c))
+			return REPLY_NOT_CONFIRMED_DOWN;
+		needed = false;
+	}
 	for (uint16_t g = 0; (needed || stuck) && g < c->cfg.n_groups; g++) {
 		node_mask on = members_running_group(c, g);
 		bool stays = on & staying,

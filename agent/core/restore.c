@@ -270,6 +270,18 @@ static void restore_node_records(struct core *c, const struct durable_state *dur
 	}
 }
 
+/*
+ * The configuration may have been replaced while the cluster was stopped. If it has lost all nodes
+ * of a set of voters, their knowledge is gone too (V10).
+ */
+static void remap_voters(struct core *c, const struct node_map *map, node_mask *voters)
+{
+	if (!*voters)
+		return;
+	*voters = remap_node_mask(map, *voters) & votes_voting_nodes(c);
+	c->desired.cluster.may_lack_records |= !*voters;
+}
+
 static void restore_all_records(struct core *c, const struct durable_state *durable,
 				const struct node_map *map)
 {
@@ -281,6 +293,8 @@ static void restore_all_records(struct core *c, const struct durable_state *dura
 		return;
 	c->desired.cluster = durable->cluster;
 	c->desired.cluster.request = remap_request_id(map, c->desired.cluster.request);
+	remap_voters(c, map, &c->desired.cluster.voters);
+	remap_voters(c, map, &c->desired.cluster.next_voters);
 	/*
 	 * Continue with the remaining time, so that restarts cannot prolong the timeout multiplier
 	 * forever (R6).

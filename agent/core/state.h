@@ -33,11 +33,6 @@
 /* Value of group_desired.failovers: a final action has stopped the group permanently (G14). */
 #define FAILOVERS_HALTED UINT8_MAX
 /*
- * The largest plausible Unix time, in seconds, in an administrator's confirmation that a node is
- * off. A larger value means that the clock is wrong.
- */
-#define CONFIRM_SECONDS_MAX (1ULL << 36)
-/*
  * An administrator's confirmation that a node is off begins a new block of epochs (X11). This is
  * the base-2 logarithm of the block's size.
  */
@@ -916,6 +911,8 @@ struct core_node_state {
 	bool left_reported;
 	ha_time stopping_since;
 	ha_time stopped_at;
+	/* Since when only a change of the voters has delayed the stop (V13), or ZERO. */
+	ha_time awaits_voters_since;
 	/* The request that made this node rejoin the cluster. */
 	struct request_id start_request;
 	/* A final action (F1) or CORE_EVENT_STAY_STOPPED has stopped the cluster service here. */
@@ -961,6 +958,8 @@ struct core_membership_state {
 	uint64_t left_out_epoch;
 	/* The previously accepted view, which another node may or may not have installed (L8). */
 	struct view unconfirmed_view;
+	/* The voters and the next voters at the time of this node's last proposal (V11). */
+	node_mask proposal_voters, proposal_next_voters;
 	/* For each peer, the nodes that it reports as reachable. */
 	node_mask reachable_from[NODES_MAX];
 	/* The input of the last clique search, and its cached result. */
@@ -999,6 +998,8 @@ struct core_quorum_state {
 	node_mask discounted;
 	/* Nodes that an administrator has confirmed as off, or has had fenced (X11, X12). */
 	node_mask admin_confirmed;
+	/* On the coordinator: since when a departure has called for fewer voters (V13), or ZERO. */
+	ha_time departure_since;
 };
 
 /* Two nodes with an arbiter as their tiebreaker (A1 to A9). */
@@ -1042,6 +1043,7 @@ struct core_lease_state {
 	struct {
 		ha_time until;
 		uint64_t number, epoch, installed;
+		bool daemon_only;
 	} reported;
 	/* The longest duration among this node's grants that may not have expired yet. */
 	uint64_t longest_us;

@@ -241,6 +241,11 @@ static _Noreturn void fail_with_config_not_ready(const struct request_context *r
 	struct core_cluster_info info;
 
 	core_get_cluster_info(req->core, req->now, &info);
+	if (cluster_has_reduced_voters(&info.desired))
+		fail_exit(
+			code,
+			"configuration: the nodes and votes cannot change until a majority of the "
+			"nodes is back. Start or reinstall the absent nodes");
 	while (node < end && (node->removed || (node->member && !node->config_differs)))
 		node++;
 	if (node == end)
@@ -357,9 +362,10 @@ static void explain_node_rejection(const struct command *c, const char *name)
 {
 	if (c->code == REPLY_NOT_CONFIRMED_DOWN)
 		fail_exit(reply_code_to_string(REPLY_NOT_CONFIRMED_DOWN),
-			  "%s was not stopped: its groups could not start on another node, because "
-			  "an unreachable node cannot be fenced. Identify that node with 'holdfast "
-			  "fence status'. To accept the outage, repeat the command with --force",
+			  "%s was not stopped: the groups could not continue without it, because "
+			  "an unreachable node has not been fenced. Identify that node with "
+			  "'holdfast fence status', and run 'holdfast fence off NODE'. To accept "
+			  "the outage, repeat the command with --force",
 			  name);
 	if (c->code == REPLY_TARGET_DOWN)
 		fail_with_node_unreachable(c, name);
@@ -483,6 +489,43 @@ static void explain_leak_rejection(const struct request_context *req, const stru
 			  name);
 }
 
+static void explain_forced_quorum_rejection(const struct request_context *req,
+					    const struct command *c)
+{
+	const char *code = reply_code_to_string((enum reply_code)c->code);
+	const char *self = req->config->nodes[req->self].name;
+
+	if (c->code == REPLY_BAD_TARGET && req->health->arbiter)
+		fail_exit(code,
+			  "quorum cannot be forced in a pair with an arbiter. If the other node is "
+			  "powered off, run: holdfast fence confirm NODE");
+	if (c->code == REPLY_BAD_TARGET)
+		fail_exit(code,
+			  "%s is a witness or has no vote. Force quorum on a node that has a vote "
+			  "and can run groups",
+			  self);
+	if (c->code == REPLY_TARGET_DOWN)
+		fail_exit(code,
+			  "the cluster service is stopped on %s. Start it first: holdfast node "
+			  "start %s",
+			  self, self);
+	if (c->code == REPLY_BUSY)
+		fail_exit(code,
+			  "%s has only just started, and is still listening for the other nodes. "
+			  "Try again",
+			  self);
+	if (c->code == REPLY_TARGET_UP)
+		fail_exit(code,
+			  "quorum was not forced, because a node that must be off still answers. "
+			  "Start its cluster service, repair its network, or power it off. To "
+			  "identify it: holdfast status");
+	if (c->code == REPLY_STALE_REPLICA)
+		fail_exit("data-loss",
+			  "the data on %s may be stale: newer writes would be lost. To proceed "
+			  "anyway: --accept-data-loss",
+			  self);
+}
+
 static _Noreturn void fail_with_rejection_reason(const struct request_context *req,
 						 const struct command *c, const char *name)
 {
@@ -494,6 +537,8 @@ static _Noreturn void fail_with_rejection_reason(const struct request_context *r
 
 	if (c->kind == REQUEST_GROUP_CLEAR_LEAK)
 		explain_leak_rejection(req, c, name);
+	if (c->kind == REQUEST_FORCE_QUORUM)
+		explain_forced_quorum_rejection(req, c);
 	explain_service_mode_rejection(req, c, name);
 	if (command_object_type(c) == REQUEST_ON_SITE)
 		explain_site_rejection(req, c);
@@ -974,7 +1019,7 @@ static enum command_outcome evaluate_node_command(const struct request_context *
 			       ? ", unreachable"
 		       : info.state == PEER_MEMBER ? ""
 						   : ", not a member");
-	if (c->kind == REQUEST_FENCE_CONFIRM) /* effective as soon as the core accepts it */
+	if (request_kind_is_local(c->kind)) /* effective as soon as the core accepts it */
 		return OUTCOME_DONE;
 	if (is_start_command(c) ? info.state == PEER_MEMBER && info.mode == NODE_MODE_ONLINE
 				: node_has_left(&info))

@@ -634,6 +634,20 @@ static void collect_cluster_health(const struct request_context *req)
 	req->health->ratio_left_us = info.ratio_left_us;
 }
 
+/* The verdict is about the votes that count at present (V10). */
+static void discount_non_voters(struct health_input *facts)
+{
+	for (uint8_t n = 0; facts->voters && n < facts->n_nodes; n++) {
+		struct health_node *node = &facts->nodes[n];
+
+		if (node_mask_has(facts->voters, n))
+			continue;
+		facts->votes_total -= node->votes;
+		facts->votes_view -= node->member ? node->votes : 0;
+		node->votes = 0;
+	}
+}
+
 void health_input_collect(const struct request_context *req)
 {
 	struct health_input *facts = req->health;
@@ -661,6 +675,7 @@ void health_input_collect(const struct request_context *req)
 		facts->nodes[n].lost_state = node_mask_has(self->lost_state, n);
 		collect_fencing_health(req, n);
 	}
+	discount_non_voters(facts);
 	collect_qdisk_health(
 		req); /* must come after the loop above, whose node entries it updates */
 	for (uint16_t g = 0; g < facts->n_groups; g++)

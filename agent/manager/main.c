@@ -42,6 +42,7 @@ static const struct {
 	{"GetEvents", .handle = handle_get_events},
 	{"GetConfig", .handle = handle_get_config},
 	{"GetPrediction", .handle = handle_get_prediction},
+	{"GetQuorumPlan", .handle = handle_get_quorum_plan},
 	{"GetSettings", .handle = handle_get_settings},
 	{"Explain", .handle = handle_explain},
 	{"GetFailovers", .handle = handle_get_failovers},

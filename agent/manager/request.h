@@ -192,6 +192,9 @@ status_entry_fn status_node_to_json, status_group_to_json, status_resource_to_js
 	status_monitor_to_json, status_exclusion_to_json;
 json_t *status_list_to_json(const struct request_context *req, size_t n, status_entry_fn *to_json);
 
+/* agent/manager/quorum_plan.c */
+manager_handler_fn handle_get_quorum_plan;
+
 /* agent/manager/status_fence.c */
 manager_handler_fn handle_fence_status;
 json_t *status_fencing_to_json(const struct request_context *req);

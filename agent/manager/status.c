@@ -208,6 +208,7 @@ static json_t *cluster_summary_to_json(const struct request_context *req)
 		.warnings = warnings_to_json(shm, req->health),
 		.view = view_to_json(config, &self.view), .quorate = self.quorate,
 		.votes_total = self.votes_total, .votes_view = self.votes_view,
+		.voters = self.voters ? status_node_names_json(config, self.voters) : json_null(),
 		.even_split = self.even_split, .lease_by_even_split = self.lease_by_even_split,
 		.lease_valid = self.lease_valid, .lease_left_us = lease_left_us(&self, req),
 		.startup_done = self.startup_done, .interval_us = timing->interval_us,

@@ -10,10 +10,12 @@
 #define MANIFEST_MAX   (8 * 1024 * 1024)
 #define NODE_FILES_MAX 4096
 /*
- * Upper limit for the manifest's epoch, incarnation and timestamp. Event numbers are derived from
+ * Upper limit for the manifest's incarnation and timestamp. Event numbers are derived from
  * the incarnation (the daemon's start count) by multiplication, and must not overflow.
  */
-#define COUNTER_MAX	(1LL << 36)
+#define COUNTER_MAX (1LL << 36)
+/* After a forced quorum, the epoch contains the calendar time (X11, V17). */
+#define EPOCH_LIMIT	((json_int_t)(EPOCH_MAX / 16 * 15))
 #define PATH_LENGTH_MAX 1024
 
 bool manifest_is_valid_path(const char *path)
@@ -22,12 +24,12 @@ bool manifest_is_valid_path(const char *path)
 	       !strstr(path, "/../") && strcmp(basename(path), "..") != 0;
 }
 
-static bool has_counter(const json_t *manifest, const char *name)
+static bool has_counter(const json_t *manifest, const char *name, json_int_t max)
 {
 	const json_t *value = json_object_get(manifest, name);
 
 	return json_is_integer(value) && json_integer_value(value) >= 0 &&
-	       json_integer_value(value) <= COUNTER_MAX;
+	       json_integer_value(value) <= max;
 }
 
 static const char *check_node(const json_t *node, const json_t *files)
@@ -67,8 +69,9 @@ static const char *check_manifest(const json_t *manifest, const json_t *files)
 		return "it was not created by holdfast backup";
 	if (field_get_int(manifest, "format") != MANIFEST_FORMAT)
 		return "this version of Holdfast does not support its format";
-	if (!has_counter(manifest, "epoch") || !has_counter(manifest, "incarnation") ||
-	    !has_counter(manifest, "created_s") || n == 0 || n > NODES_MAX)
+	if (!has_counter(manifest, "epoch", EPOCH_LIMIT) ||
+	    !has_counter(manifest, "incarnation", COUNTER_MAX) ||
+	    !has_counter(manifest, "created_s", COUNTER_MAX) || n == 0 || n > NODES_MAX)
 		return "its manifest is invalid";
 	field_each (node, manifest, "nodes") {
 		const char *problem = check_node(node, files);

@@ -195,6 +195,10 @@ static void print_members_line(const struct render *render, const json_t *status
 	fprintf(out, " (%lld of %lld votes, %s", field_get_int(status, "votes_view"),
 		field_get_int(status, "votes_total"),
 		field_get_bool(status, "quorate") ? "quorum" : "no quorum");
+	if (field_get_array(status, "voters")) {
+		fputs(" by the votes of ", out);
+		text_put_joined(out, field_get_array(status, "voters"), " ");
+	}
 	if (render->detail)
 		text_printf(out, ", epoch %lld of %s", field_get_int(view, "epoch"),
 			    field_get_string(view, "coordinator"));

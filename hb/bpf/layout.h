@@ -205,6 +205,9 @@ struct kernel_key {
 	__u32 present;
 };
 
+/* A number of votes that is so large that no set of grants is a majority (rule V14). */
+#define KERNEL_VOTES_IGNORED (1U << 31)
+
 /*
  * The state that the daemon shares with the BPF programs. It is the only element of the
  * memory-mapped (BPF_F_MMAPABLE) map "hf_state".
@@ -222,7 +225,7 @@ struct kernel_state {
 	 * is then no longer filtered (rule K18).
 	 */
 	__u16 released;
-	__u32 votes_self, votes_total;
+	__u32 votes_self, votes_total;	    /* The total may include KERNEL_VOTES_IGNORED. */
 	__u8 address[KERNEL_LINKS_MAX][16]; /* This node's address on each link. */
 	struct kernel_key key[KERNEL_KEYS_MAX];
 	/* Current state, which the daemon writes. */

@@ -32,6 +32,15 @@ LEASE_INLINE void lease_reset_state(struct kernel_state *s)
 	LEASE_WRITE(s->installed, 0);
 }
 
+/* While `ignore` is set, the lease ends at the time that the daemon has published (rule V14). */
+LEASE_INLINE void lease_ignore_grants(struct kernel_state *s, int ignore)
+{
+	__u32 total = s->votes_total & ~KERNEL_VOTES_IGNORED;
+
+	LEASE_WRITE(s->votes_total, ignore ? total | KERNEL_VOTES_IGNORED : total);
+	LEASE_BARRIER();
+}
+
 /*
  * Writes the daemon's lease to the state map (rules K1, K2). `until` is the expiry time in
  * microseconds, or 0 for no lease. The stores are ordered so that every intermediate state that a

@@ -68,7 +68,7 @@ static uint32_t sum_votes(const struct hb_bpf_config *config)
  */
 static void write_cluster_config(struct kernel_state *s, const struct hb_bpf_config *config)
 {
-	uint32_t total = sum_votes(config);
+	uint32_t total = sum_votes(config) | (s->votes_total & KERNEL_VOTES_IGNORED);
 
 	if (total > s->votes_total)
 		LEASE_WRITE(s->votes_total, total);
@@ -186,6 +186,11 @@ void hb_bpf_set_lease(struct hb_bpf *kernel, uint64_t number, ha_time until, uin
 	kernel->lease_number = number;
 	kernel->has_lease_number = true;
 	lease_publish(s, generation, until.us, epoch, installed);
+}
+
+void hb_bpf_ignore_grants(struct hb_bpf *kernel, bool ignore)
+{
+	lease_ignore_grants(kernel->state, ignore);
 }
 
 void hb_bpf_delegate_grants(struct hb_bpf *kernel, const struct delegation *delegation,

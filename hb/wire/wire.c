@@ -86,12 +86,20 @@ static size_t add_header_and_hmac(const struct header *fields, size_t body_bytes
 	return total;
 }
 
+/* Returns the oldest version that can express the header. */
+static uint8_t choose_major_version(const struct heartbeat_header *header)
+{
+	if (cluster_needs_voter_format(&header->cluster))
+		return WIRE_MAJOR;
+	return wire_needs_site_format(header) ? WIRE_MAJOR_ALL_VOTERS : WIRE_MAJOR_NO_SITES;
+}
+
 size_t hb_wire_encode_heartbeat(const struct heartbeat *v, const struct hb_limits *limits,
 				const struct hb_keys *keys, struct hb_cursor *cursor,
 				uint8_t out[HB_DATAGRAM_MAX])
 {
 	size_t n = hb_wire_body_encode(v, limits, cursor, out + WIRE_HEADER_BYTES, HB_BODY_MAX);
-	uint8_t major = wire_needs_site_format(&v->header) ? WIRE_MAJOR : WIRE_MAJOR_NO_SITES;
+	uint8_t major = choose_major_version(&v->header);
 
 	return add_header_and_hmac(&(struct header){.major = major, .type = HB_MESSAGE_HEARTBEAT},
 				   n, limits, keys, out);

@@ -50,6 +50,7 @@ bool wire_needs_site_format(const struct heartbeat_header *header)
 {
 	return header->site_lease_left || header->etcd_ok ||
 	       cluster_needs_site_format(&header->cluster) ||
+	       cluster_needs_voter_format(&header->cluster) ||
 	       header->request.kind == REQUEST_SITE_PROMOTE ||
 	       header->request.kind == REQUEST_SITE_DEMOTE;
 }
@@ -60,8 +61,12 @@ static inline void codec_heartbeat_header(struct codec *c, const struct hb_limit
 	struct cluster_desired *cluster = &header->cluster;
 	bool sites = c->is_reader ? codec_bytes_left(c) != HB_HEADER_OLD_BYTES
 				  : wire_needs_site_format(header);
+	bool voters = c->is_reader ? codec_bytes_left(c) == HB_HEADER_VOTERS_BYTES
+				   : cluster_needs_voter_format(cluster);
 
-	if (!codec_reserve(c, sites ? HB_HEADER_BYTES : HB_HEADER_OLD_BYTES))
+	if (!codec_reserve(c, voters  ? HB_HEADER_VOTERS_BYTES
+			      : sites ? HB_HEADER_BYTES
+				      : HB_HEADER_OLD_BYTES))
 		return;
 	wire_codec_bounded_u64(c, &header->stamp.us);
 	codec_u64(c, &header->config_hash);
@@ -84,6 +89,7 @@ static inline void codec_heartbeat_header(struct codec *c, const struct hb_limit
 	else if (c->is_reader)
 		header->site_lease_left = 0;
 	codec_cluster_record(c, cluster, sites);
+	codec_cluster_voters(c, cluster, voters);
 	codec_validate(c, header->ratio_left_us <= RATIO_TIME_MAX_US &&
 				  wire_is_valid_record_header(&cluster->version, &cluster->request,
 							      limits) &&
@@ -194,14 +200,10 @@ static void codec_request(struct codec *c, const struct hb_limits *limits, struc
 	codec_request_operand(c, force || request->kind == REQUEST_RATIO_SET, &request->ratio,
 			      force ? 2 : UINT16_MAX + 1);
 	codec_u64(c, &request->value);
-	/*
-	 * REQUEST_FENCE_CONFIRM is invalid on the wire. An administrator's confirmation that a node
-	 * is down is handled locally and never forwarded (rule X11).
-	 */
 	codec_validate(c, wire_is_valid_request_id(&request->id, limits) &&
 				  request->kind != REQUEST_NONE &&
 				  request->kind < REQUEST_KIND_COUNT_ &&
-				  request->kind != REQUEST_FENCE_CONFIRM &&
+				  !request_kind_is_local(request->kind) &&
 				  wire_is_node_or_none(request->target, limits));
 }
 
@@ -232,6 +234,8 @@ static unsigned int max_replies_per_part(const struct heartbeat_header *header)
 		      continuity_section_size(header);
 	size_t n;
 
+	if (cluster_needs_voter_format(&header->cluster))
+		used += CLUSTER_VOTERS_BYTES;
 	if (header->request.kind != REQUEST_NONE)
 		used += SECTION_BYTES + REQUEST_BYTES;
 	n = used < HB_BODY_MAX ? (HB_BODY_MAX - used) / WIRE_REPLY_BYTES : 0;
@@ -305,7 +309,8 @@ static bool are_node_ids_in_range(const struct heartbeat_header *header,
 {
 	return wire_is_valid_node_mask(header->accepted.members | header->installed.members |
 					       header->proposed | header->quarantined |
-					       header->released,
+					       header->released | header->cluster.voters |
+					       header->cluster.next_voters,
 				       limits) &&
 	       wire_is_node_or_none(header->accepted.coordinator, limits) &&
 	       wire_is_node_or_none(header->installed.coordinator, limits) &&

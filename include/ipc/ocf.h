@@ -76,14 +76,17 @@ static inline json_t *ocf_sequence_to_json(struct log_position sequence)
 	return json_pack("[I, I]", (json_int_t)sequence.timeline, (json_int_t)sequence.lsn);
 }
 
-/* Reads a sequence number from the field `name`. A missing or malformed number is zero. */
+/*
+ * Reads a sequence number from the field `name`. A missing or malformed number is zero. As in the
+ * core, only the lower 32 bits of the epoch count. The others hold a calendar time (X11).
+ */
 static inline struct log_position ocf_sequence_from_json(const json_t *object, const char *name)
 {
 	const json_t *pair = json_object_get(object, name);
 	json_int_t epoch = json_integer_value(json_array_get(pair, 0)),
 		   counter = json_integer_value(json_array_get(pair, 1));
 
-	if (epoch <= 0 || epoch > UINT32_MAX || counter < 0)
+	if (epoch <= 0 || counter < 0)
 		return (struct log_position){0};
 	return (struct log_position){.timeline = (uint32_t)epoch, .lsn = (uint64_t)counter};
 }

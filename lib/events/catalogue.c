@@ -285,6 +285,17 @@ static const struct event_info catalogue[] = {
 	 "{origin} has briefly lost quorum {0} times in ten minutes, for up to {1time}{text}. Its "
 	 "host or its network may be overloaded. To tolerate that, raise detection_time to "
 	 "{2time}"},
+	{EVENT_VOTERS_REDUCED, EVENT_WARNING, "voters-reduced",
+	 {"bit mask of the voters", "bit mask of the leaving nodes"},
+	 "the groups would lose quorum without {1nodes}, so only the votes of {0nodes} count "
+	 "now{text}. All votes count again when a majority of the nodes is back"},
+	{EVENT_VOTERS_RESTORED, EVENT_NOTICE, "voters-restored", {"bit mask of the voters"},
+	 "the votes of all nodes count again: {0nodes}{text}"},
+	{EVENT_QUORUM_FORCED, EVENT_WARNING, "quorum-forced",
+	 {"bit mask of the nodes that are confirmed off", "1 if they may have newer records"},
+	 "an administrator has forced quorum on {origin}, and confirmed that these nodes are off: "
+	 "{0nodes}{text}. {1?They cannot have continued without it|Commands that only they know "
+	 "are lost}"},
 	/* ---- fencing and the watchdog (docs/design/fencing.md) ---- */
 	{EVENT_FENCE_REQUESTED, EVENT_WARNING, "fence-requested",
 	 {"node that fences", "reason: 0 group failover, 1 even split",

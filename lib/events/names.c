@@ -172,6 +172,7 @@ const char *event_request_command_name(uint64_t kind)
 		[REQUEST_GROUP_SUSPEND] = "maintenance on --group",
 		[REQUEST_GROUP_RESUME] = "maintenance off --group",
 		[REQUEST_GROUP_CLEAR_LEAK] = "group clear-leak",
+		[REQUEST_FORCE_QUORUM] = "cluster force-quorum",
 	};
 
 	return kind < REQUEST_KIND_COUNT_ && words[kind] ? words[kind] : "unknown";

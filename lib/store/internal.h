@@ -72,7 +72,9 @@ _must_check_ int store_io_commit_rename(const struct store_io *io, int fd, const
 #define STATE_SLOTS	 2
 #define STATE_FILE_BYTES (STATE_SLOTS * STATE_SLOT_BYTES)
 #define STATE_FILE_NEW	 STATE_FILE ".new"
-#define STATE_VERSION	 6U
+#define STATE_VERSION	 7U
+/* The newest version that is written while all nodes vote (V16). */
+#define STATE_VERSION_ALL_VOTERS 6U
 /*
  * The oldest version of the state file format that can be read. It is also the version written,
  * unless the state needs the newer format.

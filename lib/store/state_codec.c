@@ -22,12 +22,22 @@
 /* This timeline marks the database fields of a volume record as holding stamps. */
 #define TIMELINE_OF_STAMPS UINT32_MAX
 
-_Static_assert(HEADER_BYTES + GROUPS_MAX * (GROUP_BYTES + RESOURCES_MAX / 8) +
+_Static_assert(HEADER_BYTES + CLUSTER_VOTERS_BYTES +
+			       GROUPS_MAX * (GROUP_BYTES + RESOURCES_MAX / 8) +
 			       NODES_MAX * NODE_BYTES + RESOURCES_MAX * RESOURCE_BYTES +
 			       MONITORS_MAX * MONITOR_BYTES + 1 + NODES_MAX * 17 + 2 +
 			       VOLUMES_MAX * VOLUME_BYTES <=
 		       STATE_PAYLOAD_BYTES,
 	       "a full state does not fit into a slot");
+
+/* Returns the oldest version that can express the record. */
+static uint32_t choose_state_version(const struct cluster_desired *record)
+{
+	if (cluster_needs_voter_format(record))
+		return STATE_VERSION;
+	return cluster_needs_site_format(record) ? STATE_VERSION_ALL_VOTERS
+						 : STATE_VERSION_NO_SITES;
+}
 
 /*
  * Encodes or decodes the first fields of the durable state: the format version, the incarnation,
@@ -35,8 +45,7 @@ _Static_assert(HEADER_BYTES + GROUPS_MAX * (GROUP_BYTES + RESOURCES_MAX / 8) +
  */
 static uint32_t codec_state_epoch_header(struct codec *c, struct durable_state *state)
 {
-	bool sites = !c->is_reader && cluster_needs_site_format(&state->cluster);
-	uint32_t version = sites ? STATE_VERSION : STATE_VERSION_NO_SITES;
+	uint32_t version = c->is_reader ? 0 : choose_state_version(&state->cluster);
 	/*
 	 * A placeholder for the payload's checksum, which is written and verified together with the
 	 * slot.
@@ -44,7 +53,7 @@ static uint32_t codec_state_epoch_header(struct codec *c, struct durable_state *
 	uint32_t checksum = 0;
 
 	codec_u32(c, &version);
-	codec_validate(c, version == STATE_VERSION || version == STATE_VERSION_NO_SITES);
+	codec_validate(c, version >= STATE_VERSION_NO_SITES && version <= STATE_VERSION);
 	codec_u32(c, &checksum);
 	codec_u64(c, &state->incarnation);
 	codec_u64(c, &state->epoch_reserve);
@@ -113,6 +122,7 @@ void codec_durable_state(struct codec *c, struct durable_state *state)
 	resources = codec_record_count(c, &state->n_resources, RESOURCES_MAX);
 	codec_u64(c, &state->ratio_left_us);
 	codec_cluster_record(c, &state->cluster, version != STATE_VERSION_NO_SITES);
+	codec_cluster_voters(c, &state->cluster, version == STATE_VERSION);
 	for (unsigned int i = 0; i < groups; i++) {
 		codec_bytes(c, state->group_names[i], NAME_SIZE);
 		(void)codec_group_record(c, &state->desired_groups[i]);

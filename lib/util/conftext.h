@@ -48,7 +48,7 @@ const char *conftext_diagnose_line(const char *text, unsigned int line);
 
 /*
  * A configuration text has two parts. The administrator writes the first. The daemons write the
- * managed part at its end, and may change it at any time, for example once a deleted volume is gone.
+ * managed part at its end, and may change it at any time, for example to purge a deleted volume.
  */
 #define CONFIG_MANAGED_HEADER \
 	"# Holdfast writes what follows. To change it: holdfast volume --help\n"

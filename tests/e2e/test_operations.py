@@ -318,8 +318,8 @@ def test_node_stop_start_reboot_shutdown(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_stopping_last_needed_voter_needs_force(use_cluster):
-    """With one node down, stopping either of the other two requires --force."""
+def test_last_needed_voter_stops_without_force(use_cluster):
+    """With one node down, another one gives up its vote, and only its own groups stop (V13)."""
 
     def groups(c):
         return (
@@ -333,30 +333,11 @@ def test_stopping_last_needed_voter_needs_force(use_cluster):
     c = use_cluster(FlagFileCluster(groups).up())
     c.power_off('n3')
     c.wait('it to be gone', lambda: c.object('n1', 'nodes', 'n3')['state'] == 'unreachable')
-    for verb, node in (('stop', 'n2'), ('reboot', 'n1')):
-        c.refused(
-            'n1',
-            'node',
-            verb,
-            node,
-            '--yes',
-            says=f'node {node} is needed for quorum: without it the other nodes lose quorum '
-            'and all groups stop. Start n3 first.',
-        )
-    time.sleep(1)
-    check(
-        (c.current('n1', 'web'), c.current('n1', 'db')) == ('n1', 'n2') and not c.powered('n1'),
-        'it was refused',
-    )
-    c.refused('n1', 'node', 'stop', 'n1', '--force', code=64, says='group db will also stop on n2')
-    c.do('n1', 'node', 'stop', 'n1', '--yes', '--force')
-    c.wait('all groups to stop', lambda: not c.runs())
-    c.wait(
-        'who insisted to be told',
-        lambda: any(
-            'node stop n1 --force' in e['message'] for e in c.events('n2', 'request-answered')
-        ),
-    )
+    c.do('n1', 'node', 'stop', 'n2', '--yes', '--wait')
+    c.wait_members('n1', ['n1'])
+    check(c.current('n1', 'web') == 'n1' and not c.events('n1', 'group-stopping'), 'web stays')
+    c.do('n1', 'node', 'start', 'n2', '--wait')
+    c.wait('db to start again', lambda: c.current('n1', 'db') == 'n2')
 
 
 @pytest.mark.root

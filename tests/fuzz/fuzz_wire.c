@@ -5,6 +5,7 @@
  * those checks. Accepted input must be in range and encode to the same bytes.
  */
 #include "hb/internal.h"
+#include "include/request.h"
 
 #include <assert.h>
 #include <gnutls/crypto.h>
@@ -45,7 +46,7 @@ static void check_header_ranges(const struct heartbeat_header *h, const struct h
 		assert(h->peer[i].stamp.us < EPOCH_MAX && h->peer[i].incarnation < EPOCH_MAX);
 	assert(h->request.kind < REQUEST_KIND_COUNT_ &&
 	       is_valid_node_id(h->request.target, limits));
-	assert(h->request.kind != REQUEST_FENCE_CONFIRM);
+	assert(!request_kind_is_local(h->request.kind));
 	assert(h->request.group == 0 || h->request.group < limits->n_groups);
 	assert(h->request.object == 0 || h->request.object < limits->n_monitors ||
 	       h->request.object < limits->n_resources || h->request.object < limits->n_volumes);

@@ -37,7 +37,8 @@ void sim_bpf_update_votes(struct node *n)
 	struct kernel_state *s = &n->bpf.map;
 
 	s->n_nodes = c->n_nodes;
-	s->votes_self = s->votes_total = c->nodes[n->id].votes;
+	s->votes_self = c->nodes[n->id].votes;
+	s->votes_total = s->votes_self | (s->votes_total & KERNEL_VOTES_IGNORED);
 	for (unsigned int i = 0; i < c->n_nodes; i++) {
 		if (i == n->id)
 			continue;
@@ -128,6 +129,7 @@ void sim_bpf_set_lease(struct world *w, struct node *n, const struct core_action
 {
 	uint64_t before = sim_bpf_lease_expiry(n), now = local_now_us(w, n);
 
+	lease_ignore_grants(&n->bpf.map, a->lease.daemon_only);
 	lease_publish(&n->bpf.map, n->bpf.base_generation + a->lease.number, a->lease.until.us,
 		      a->lease.epoch, a->lease.installed);
 	if (a->lease.until.us)

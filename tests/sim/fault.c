@@ -262,7 +262,8 @@ static bool is_stall_harmless(const struct world *w, const struct fault *f)
 	node_mask all = (node_mask)((1ULL << s->config.n_nodes) - 1);
 
 	if ((s->arbiter && !sim_arbiter_both_nodes_up(w)) || sim_qdisk_is_needed(w) ||
-	    s->bpf_nodes != all || w->inv.disruptive_faults || w->now < w->changing_until ||
+	    sim_voters_are_reduced(w) || s->bpf_nodes != all || w->inv.disruptive_faults ||
+	    w->now < w->changing_until ||
 	    stalled + stall_margin_us(s) >= s->config.stall_timeout_us)
 		return false;
 	for (uint32_t i = 0; i < s->n_faults; i++) {

@@ -531,7 +531,7 @@ void sim_fence_admin_confirm(struct world *w, struct node *at, const struct node
 		.node = at->id,
 		.kind = REQUEST_FENCE_CONFIRM,
 		.target = dead->id,
-		.value = w->now / 1000, /* administrators' clocks roughly agree */
+		.value = world_calendar_time(w),
 	};
 
 	if (!w->s->fencing || at == dead || !at->core || node_is_stalled(at) || dead->up)

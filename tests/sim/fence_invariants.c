@@ -102,11 +102,7 @@ void sim_fence_on_admin_confirm(struct world *w, struct node *n, uint8_t target)
 	sim_fence_record_down(w, target, w->inv.history[target].incarnation);
 	if (node_mask_has(fencer_for_incarnation(n, self.incarnation)->shared_view_with, target))
 		return;
-	for (unsigned int g = 0; g < GROUPS_MAX; g++)
-		w->inv.floor_group[g].valid = false;
-	for (unsigned int i = 0; i < NODES_MAX; i++)
-		w->inv.floor_node[i].valid = false;
-	w->inv.floor_cluster.valid = false;
+	invariant_forget_accepted_commands(w);
 }
 
 void sim_fence_on_confirm_accepted(struct world *w, struct node *n, uint8_t target)
@@ -215,7 +211,8 @@ void sim_fence_check_request(struct world *w, struct node *n, const struct core_
 	query_self_info(w, n, &self);
 	member = self.view.epoch && node_mask_has(self.view.members, target);
 	even_split = member || !self.view.epoch ||
-		     (has_half_of_votes(n, self.view.members) && !w->s->config.disk_timeout_us);
+		     (has_half_of_votes(n, self.view.members) && !w->s->config.disk_timeout_us &&
+		      !self.voters);
 	if (!has_fence_started_event(w, target))
 		world_report_violation(w, "I6", "n%u orders n%u off without an event", n->id,
 				       target);
@@ -307,7 +304,7 @@ void sim_fence_on_view_installed(struct world *w, struct node *n, const struct v
 			n->fencer.excluded_at[i] = 0;
 		else if (!n->fencer.excluded_at[i])
 			n->fencer.excluded_at[i] = node_local_time(n, w->now);
-	if (has_half_of_votes(n, v->members))
+	if (has_half_of_votes(n, v->members) && !sim_voters_are_reduced_on(w, n))
 		check_even_split_view(w, n, v);
 }
 

@@ -405,6 +405,7 @@ static void check_cluster_record(struct world *w, const struct node *n,
 	content = hash64_u64(content, (uint64_t)record->mode << 16 | record->ratio);
 	content = hash64_u64(hash64_u64(content, record->config_generation), record->config_hash);
 	content = hash64_u64(content, (uint64_t)record->site_term << 8 | record->site);
+	content = hash64_u64(content, (uint64_t)record->voters << 32 | record->next_voters);
 	check_record_unique(w, n, r.object, &record->version, content);
 	if (cmp <= 0)
 		return;
@@ -462,6 +463,15 @@ static void check_precondition_unique(struct world *w, const struct node *n,
 				       "n%u: a second command after order %llu of group %u", n->id,
 				       (unsigned long long)*last, cmd->group);
 	*last = cmd->precondition;
+}
+
+void invariant_forget_accepted_commands(struct world *w)
+{
+	for (unsigned int g = 0; g < GROUPS_MAX; g++)
+		w->inv.floor_group[g].valid = false;
+	for (unsigned int i = 0; i < NODES_MAX; i++)
+		w->inv.floor_node[i].valid = false;
+	w->inv.floor_cluster.valid = false;
 }
 
 void invariant_check_accepted(struct world *w, const struct node *n, const struct request_id *id,

@@ -183,8 +183,12 @@ void invariant_on_departure(struct world *w, const struct node *n)
 			staying |= node_bit(i);
 		}
 	}
-	if (w->now < w->changing_until || remaining * 2 < total ||
-	    (remaining * 2 == total && !can_half_continue(w, staying)))
+	bool quorate = !sim_voters_are_reduced(w) &&
+		       (remaining * 2 > total ||
+			(remaining * 2 == total && can_half_continue(w, staying)));
+
+	if (w->now < w->changing_until ||
+	    (!quorate && !sim_voters_must_outlast_departure(w, n, staying)))
 		end_steady_state(w);
 	w->changing_until = w->now + recovery_view_change_bound(w);
 }
@@ -271,6 +275,7 @@ void invariant_check_actions(struct world *w, struct node *n)
 		ops_check_logged_event(w, n, &a->event);
 		invariant_record_placement(w, n, &a->event);
 		sim_resource_on_logged_event(w, n, &a->event);
+		sim_voters_on_logged_event(w, &a->event);
 		if (a->event.id == EVENT_LEASE_VALID) {
 			sim_fence_on_lease_start(n, &a->event);
 			sim_fence_restore_storage(w, n);
@@ -301,7 +306,7 @@ static void check_installed_view(struct world *w, struct node *n, const struct v
 	}
 	if (!w->s->arbiter)
 		sim_fence_on_view_installed(w, n, v);
-	if (votes * 2 < total)
+	if (votes * 2 < total && !sim_voters_are_reduced_on(w, n))
 		world_report_violation(w, "I1", "n%u installs view %llu of %#x, which is no quorum",
 				       n->id, (unsigned long long)v->epoch, v->members);
 	if (!has_event(w->decided, EVENT_VIEW_INSTALLED, UINT16_MAX))

@@ -120,6 +120,8 @@ void invariant_check_state_write(struct world *w, const struct node *n,
  * Checks that an accepted command has been written to a record, and remembers the command for later
  * checks (I5, N4).
  */
+/* Gives up I5 for the commands so far, because an administrator has accepted their loss. */
+void invariant_forget_accepted_commands(struct world *w);
 void invariant_check_accepted(struct world *w, const struct node *n, const struct request_id *id,
 			      const struct sim_command *cmd);
 void invariant_on_daemon_start(struct world *w, const struct node *n);

@@ -40,7 +40,8 @@ static const char usage[] =
 	"  --reach          the links of clients come and go, and some stay away\n"
 	"  --offload        offload the heartbeats of idle daemons; combines with other options\n"
 	"  --regroup        votes, nodes and takeover change all the time\n"
-	"  --cuts           only sets of cuts between nodes that are well; 1 to 378: all of three\n"
+	"  --departures     all nodes but one leave; combines with others\n"
+	"  --cuts            only sets of cuts between nodes that are well; 1 to 378: all of three\n"
 	"  --two            two nodes with an arbiter; 1 to 448: all sets of cuts\n"
 	"  --disk           two or four nodes with a quorum disk; 1 to 320: all sets of cuts\n"
 	"  --volumes        replicated volumes, on two nodes each\n"
@@ -128,6 +129,7 @@ enum {
 	OPTION_REACH,
 	OPTION_OFFLOAD,
 	OPTION_MEMBER_CHANGE,
+	OPTION_DEPARTURES,
 	OPTION_CUTS,
 	OPTION_TWO,
 	OPTION_DISK,
@@ -167,6 +169,7 @@ static const struct option long_options[] = {
 	{"reach", no_argument, NULL, OPTION_REACH},
 	{"offload", no_argument, NULL, OPTION_OFFLOAD},
 	{"regroup", no_argument, NULL, OPTION_MEMBER_CHANGE},
+	{"departures", no_argument, NULL, OPTION_DEPARTURES},
 	{"cuts", no_argument, NULL, OPTION_CUTS},
 	{"two", no_argument, NULL, OPTION_TWO},
 	{"disk", no_argument, NULL, OPTION_DISK},
@@ -197,6 +200,7 @@ static bool *flag_for_option(struct options *o, int option)
 	       : option == OPTION_FAR_WITNESS	? &o->schedule.far_witness
 	       : option == OPTION_REACH		? &o->schedule.client_links
 	       : option == OPTION_OFFLOAD	? &o->schedule.offload
+	       : option == OPTION_DEPARTURES	? &o->schedule.departures
 	       : option == OPTION_LYING		? &o->schedule.miswired
 	       : option == OPTION_STORAGE	? &o->schedule.storage_fencing
 	       : option == OPTION_MEMBER_CHANGE ? &o->schedule.member_changes
@@ -366,6 +370,8 @@ static void accumulate_stats(struct sim_stats *sum, const struct sim_stats *c)
 	sum->urgent_stops += c->urgent_stops;
 	sum->parked += c->parked;
 	sum->resumed += c->resumed;
+	sum->voters_reduced += c->voters_reduced;
+	sum->quorums_forced += c->quorums_forced;
 	sum->refusals += c->refusals;
 	sum->restarts += c->restarts;
 	sum->commands += c->commands;
@@ -421,7 +427,8 @@ static void print_summary(const struct options *o, const struct sim_stats *c,
 		       "peace, %llu killed agents whose successor went on,\n  %llu disks "
 		       "replaced, %llu nodes without power switched on, "
 		       "%llu sleepers woken by their kernels,\n"
-		       "  %llu groups parked, %llu resumed\n",
+		       "  %llu groups parked, %llu resumed, %llu reductions of the voters,\n"
+		       "  %llu quorums forced\n",
 		       (unsigned long long)c->steps, (unsigned long long)c->datagrams,
 		       (unsigned long long)c->views, (unsigned long long)c->starts,
 		       (unsigned long long)c->stops, (unsigned long long)c->urgent_stops,
@@ -437,7 +444,9 @@ static void print_summary(const struct options *o, const struct sim_stats *c,
 		       (unsigned long long)c->even_split_views, (unsigned long long)c->fence_races,
 		       (unsigned long long)c->hot_restarts, (unsigned long long)c->disks_replaced,
 		       (unsigned long long)c->powered_on, (unsigned long long)c->wakeups,
-		       (unsigned long long)c->parked, (unsigned long long)c->resumed);
+		       (unsigned long long)c->parked, (unsigned long long)c->resumed,
+		       (unsigned long long)c->voters_reduced,
+		       (unsigned long long)c->quorums_forced);
 	if (o->schedule.arbiter)
 		printf("  two nodes answered on one segment for %.3f ms at most\n",
 		       (double)c->longest_double_us / 1e3);

@@ -73,7 +73,7 @@ void sim_qdisk_check_view_has_lock(struct world *w, const struct node *n)
 	 * Such a view lasts until its lease expires (J6).
 	 */
 	if (!self.view.epoch || self.view.coordinator != n->id || 2 * votes > total ||
-	    cluster.desired.changes_members)
+	    cluster.desired.changes_members || cluster_has_reduced_voters(&cluster.desired))
 		return;
 	core_get_disk_info(n->core, now, &disk);
 	if (!disk.locked)

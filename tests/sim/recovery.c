@@ -285,6 +285,10 @@ bool recovery_is_complete(struct world *w, char *reason, size_t size)
 	for (unsigned int g = 0; g < w->s->config.n_groups; g++)
 		if (!is_group_recovered(w, &s, g, reason, size))
 			return false;
+	if (!quarantined && sim_voters_await_restoration(w)) {
+		(void)snprintf(reason, size, "all nodes are back, but not all of them vote");
+		return false;
+	}
 	return true;
 }
 
@@ -415,6 +419,8 @@ static uint64_t compute_recovery_bound(const struct world *w, bool fencing)
 		bound += USEC_PER_SEC + 2 * group_restart_bound(s);
 	if (s->client_links) /* allow for a move to a node that clients reach */
 		bound += 2 * group_restart_bound(s) + 6 * exchange;
+	if (w->stats.voters_reduced || w->stats.quorums_forced) /* two steps restore them (V12) */
+		bound += 4 * exchange;
 	bound += w->quarantine_seen ? c->quarantine_max_us : 0;
 	bound += w->retry_us ? w->retry_us + 2 * group_restart_bound(s) : 0;
 	if (s->operations) /* a timeout multiplier may be in force; nodes return one by one */
@@ -668,6 +674,8 @@ static void run_admin_repairs(struct world *w)
 		return;
 	if (w->n_repairs == 8)
 		boot_absent_nodes(w);
+	if (sim_voters_admin_repair(w))
+		record_admin_action(w, 0);
 	/* Sometimes repair the nodes first, because no command is accepted without a quorum. */
 	unsigned int before = w->n_repairs;
 	bool first = before % 4 == 3;
@@ -724,6 +732,11 @@ static void track_recovery_progress(struct world *w, bool done, const char *reas
 		w->done_since = w->now;
 	if (w->now - w->done_since < 2 * w->s->config.timeout_us)
 		return;
+	if (sim_voters_bring_nodes_back(w)) {
+		w->repair_at = w->now;
+		w->done_since = NEVER;
+		return;
+	}
 	fraction = (double)(w->done_since - w->repair_at) / (double)bound;
 	w->recovered = true;
 	w->ends_at = w->now + w->s->quiet_us;

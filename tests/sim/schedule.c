@@ -506,6 +506,8 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 	ret->watchdog &= !ret->isolated;
 	if (options->clones)
 		schedule_add_clones(ret);
+	if (options->departures)
+		schedule_add_departures(ret);
 	for (size_t i = 0; i < ret->n_faults; i++) {
 		struct fault *f = &ret->faults[i];
 

@@ -258,6 +258,8 @@ struct schedule {
 	uint64_t boot_us[NODES_MAX]; /* time of the first boot */
 	node_mask absent;	     /* nodes that stay away after the faults have ended */
 	uint8_t absence;	     /* enum absence */
+	bool last_node; /* All nodes but one are absent until that node has recovered (V17). */
+	bool only_departures; /* The only faults are those of schedule_add_departures(). */
 	/*
 	 * Between the two times below, the groups of healthy_node must stay on it and run nowhere
 	 * else (tests/sim/arbiter.c).
@@ -293,6 +295,7 @@ struct schedule_options {
 	bool client_links;    /* client links fail and recover: tests/sim/client_links.c */
 	bool offload;	      /* heartbeat offload: tests/sim/stall_gen.c */
 	bool member_changes;  /* votes and nodes change: tests/sim/member_change.c */
+	bool departures;      /* nodes leave one after the other: tests/sim/voters.c */
 	bool fence;	      /* only clusters with fence devices, and faults that need them */
 	bool miswired;	      /* with `fence`: some devices are miswired */
 	bool storage_fencing; /* with `fence`: the devices cut off storage */
@@ -316,6 +319,8 @@ void schedule_add_member_changes(struct schedule *s);
  * other generators.
  */
 void schedule_limit_takeover_changes(struct schedule *s);
+/* Adds departures down to one node, and moves the other faults between them. */
+void schedule_add_departures(struct schedule *s);
 void schedule_add_disk_replacements(struct schedule *s);
 void schedule_add_daemon_kills(struct schedule *s);
 /* Turns all fence devices into ones that cut off storage, and makes owners fail repeatedly. */

@@ -168,6 +168,7 @@ char *shrink_format_options(const struct schedule_options *options, char *buf, s
 		{"every-step", options->every_step},
 		{"isolated", options->isolated},
 		{"parking", options->parking},
+		{"departures", options->departures},
 		{"reach", options->client_links},
 		{"offload", options->offload},
 		{"clones", options->clones},

@@ -292,7 +292,7 @@ struct sim_stats {
 		accepted, resets, conflicts, quarantines, overlaps, probes, probe_replies,
 		interrupted_steps, stalls, fence_requests, fenced, fence_cancels, powered_on,
 		confirms, even_split_views, fence_races, hot_restarts, disks_replaced, wakeups,
-		parked, resumed;
+		parked, resumed, voters_reduced, quorums_forced;
 	/* longest time that two nodes served on one segment (tests/sim/arbiter.c) */
 	uint64_t longest_double_us;
 	double worst_recovery; /* longest recovery, as a fraction of its time bound */
@@ -341,9 +341,10 @@ struct world {
 	/* The cluster is healthy and no fault disturbs it, so invariant I3 is checked. */
 	bool steady;
 	bool quarantine_seen;
-	uint64_t retry_us;  /* longest retry delay of a failed group (G20) */
-	node_mask lost;	    /* nodes that have power but will never rejoin */
-	uint64_t n_configs; /* configurations generated so far */
+	bool absent_nodes_returned; /* with schedule.last_node */
+	uint64_t retry_us;	    /* longest retry delay of a failed group (G20) */
+	node_mask lost;		    /* nodes that have power but will never rejoin */
+	uint64_t n_configs;	    /* configurations generated so far */
 	bool spare_added;
 	bool node_removed; /* some node has applied a configuration without leaving_node */
 	unsigned int n_repairs;
@@ -595,5 +596,27 @@ void sim_trace_printf(struct world *w, int node, const char *format, ...)
 	__attribute__((format(printf, 3, 4)));
 void sim_trace_actions(struct world *w, const struct node *n, const struct core_actions *actions);
 void sim_trace_print_tail(const struct world *w, FILE *to, size_t lines);
+
+/* The Unix time on the administrators' clocks, which agree. Each millisecond counts as a second. */
+static inline uint64_t world_calendar_time(const struct world *w)
+{
+	return 1800000000 + w->now / 1000;
+}
+
+/* ---- voters.c ---- */
+
+bool sim_voters_are_reduced_on(const struct world *w, const struct node *n);
+/* Whether any running node has a record in which not all nodes vote. */
+bool sim_voters_are_reduced(const struct world *w);
+/* Whether V13 promises that the nodes in `staying` keep their leases when `n` goes away. */
+bool sim_voters_must_outlast_departure(const struct world *w, const struct node *n,
+				       node_mask staying);
+/* Whether all nodes are back, but not all of them vote. */
+bool sim_voters_await_restoration(const struct world *w);
+/* Forces a quorum if a voter is gone for good. Returns true if the administrator has acted. */
+bool sim_voters_admin_repair(struct world *w);
+void sim_voters_on_logged_event(struct world *w, const struct event *e);
+/* Boots the nodes that were off during a forced quorum. Returns true if there were any. */
+bool sim_voters_bring_nodes_back(struct world *w);
 
 #endif

@@ -29,6 +29,7 @@ EXCLUDED_COMMANDS = {
     'needs DRBD, which containers lack; see make soak T=volume and make soak T=commands': 'volume',
     'needs a service that escapes; see tests/e2e/test_leaks.py': 'group clear-leak',
     'needs files that differ; see tests/e2e/test_standby.py': 'service check, service sync',
+    'needs a lost majority; see tests/e2e/test_voters.py': 'cluster force-quorum',
     'needs a database; see make soak T=postgres': 'postgres',
     'needs a second cluster; see tests/e2e/test_site_failover.py': 'site',
     'needs a quorum disk, which no rig has; see tests/e2e/test_qdisk.py': 'disk',

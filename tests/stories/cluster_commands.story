@@ -159,8 +159,11 @@ story a node is ineligible as soon as its stop is recorded, before it reports th
 
 define one of three is away: started; power off n2; wait 1s
 
+# A node of version 0.10.0 keeps the others from giving up their votes (V16).
+define started with an old node: cluster of 3; set previous_release[n2]=yes; boot all; wait 2s
+
 story a node whose vote keeps groups running is stopped only by force
-	one of three is away
+	started with an old node; power off n2; wait 1s
 	for target in n0 n1 # the votes of both the owner and the standby are needed
 		for kind in STOP SHUTDOWN REBOOT: n1 requests NODE_$kind for $target -> NEEDED_FOR_QUORUM
 	g0 on n0; all are ONLINE
@@ -174,11 +177,12 @@ story a node may stop if no group that could keep running is lost
 	one of three is away; n1 requests CLUSTER_STOP -> ACCEPTED; all are STOPPED
 	# The other nodes could not run the group.
 	cluster of 3; give g0 nodes=[n0]; boot all; wait 2s; power off n2; wait 1s
-	n1 requests NODE_STOP for n1 -> NEEDED_FOR_QUORUM; n1 requests NODE_STOP for n0 -> ACCEPTED
+	n1 requests NODE_STOP for n0 -> ACCEPTED; no event VOTERS_REDUCED
 
 story only one of two simultaneous node stops is accepted if quorum needs the other
 	for one,other in n0,n1 n1,n2 n2,n0
-		started; $one submits NODE_STOP for n1; $other submits NODE_REBOOT for n2; wait 2s
+		started with an old node
+		$one submits NODE_STOP for n1; $other submits NODE_REBOOT for n2; wait 2s
 		answered[REPLY_ACCEPTED] = 1; answered[REPLY_NEEDED_FOR_QUORUM] = 1; g0 on n0
 
 # ---- the reboot lock (O6) ----

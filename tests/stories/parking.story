@@ -281,7 +281,7 @@ story a reboot is a risk while a group waits for its absent owner (G95)
 	a parkable group with failover_delay_us=30s; start
 	n1 requests GROUP_MOVE of g0 -> ACCEPTED; within 200ms g0 on n1; wait 100ms
 	isolate n1; wait 1s
-	each n in n0 n2: predict(LOSS_CLEAN_STOP, $n).risk = RISK_IN_TRANSITION
+	each n in n0 n2: predict_stop_risk($n) = RISK_IN_TRANSITION
 
 # ---- groups that are not parked ----
 

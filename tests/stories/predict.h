@@ -15,6 +15,15 @@ static inline uint8_t simulate(struct world *w, enum node_loss loss, uint8_t los
 	return simulate_node_loss(w, 0, loss, lost, us).node[0];
 }
 
+static inline enum stop_risk predict_stop_risk(struct world *w, uint8_t node)
+{
+	static struct prediction all[NODES_MAX];
+	_cleanup_free_ void *scratch = malloc(core_predict_size());
+
+	core_predict(w->core[0], LOSS_CLEAN_STOP, scratch, all);
+	return all[node].groups[0].risk;
+}
+
 /* Returns what node 0 predicts for the first group. Fails if the simulation disagrees. */
 static inline struct group_prediction predict(struct world *w, enum node_loss loss, uint8_t lost)
 {

@@ -68,6 +68,7 @@ static inline void kernel_boot(struct kernels *k, const struct core_config *conf
 static inline void kernel_set_lease(struct kernels *k, uint8_t i, const struct core_action *a)
 {
 	k->number[i] = a->lease.number;
+	lease_ignore_grants(&k->node[i], a->lease.daemon_only);
 	lease_publish(&k->node[i], k->base[i] + a->lease.number, a->lease.until.us, a->lease.epoch,
 		      a->lease.installed);
 }

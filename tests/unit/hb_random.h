@@ -225,7 +225,7 @@ static inline void rng_requests(struct rng *rng, const struct hb_limits *limits,
 		rng_request_id(rng, limits, &h->request.id);
 		h->request.kind = (uint8_t)(1 + rng_below(rng, REQUEST_KIND_COUNT_ - 1));
 		/* This kind of request never appears in a heartbeat. */
-		if (h->request.kind == REQUEST_FENCE_CONFIRM)
+		if (request_kind_is_local(h->request.kind))
 			h->request.kind = REQUEST_NODE_STOP;
 		h->request.target = rng_node(rng, limits, true);
 		rng_operands(rng, limits, &h->request);

@@ -55,6 +55,15 @@ TEST(majority_is_of_votes_and_not_of_nodes, setup)
 	assert_true(grant_suffices(2));
 }
 
+TEST(grants_stay_ignored_across_a_hot_restart, setup)
+{
+	hb_bpf_ignore_grants(&kernel, true);
+	loader_resume_state(&kernel, &config);
+	assert_false(grant_suffices(1));
+	hb_bpf_ignore_grants(&kernel, false);
+	assert_true(grant_suffices(1));
+}
+
 TEST(hot_restart_applies_new_votes, setup)
 {
 	config.votes[3] = 1;

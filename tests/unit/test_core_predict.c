@@ -109,7 +109,7 @@ static void lose_node(struct world *w, uint8_t node, enum node_loss loss)
 {
 	if (loss == LOSS_CLEAN_STOP) {
 		step(w, node, &(struct core_event){.type = CORE_EVENT_LEAVE});
-		(void)run_until(w, 200 * USEC_PER_MSEC, NULL);
+		(void)run_until(w, 500 * USEC_PER_MSEC, NULL);
 	}
 	power_off(w, node);
 	(void)run_until(w, SETTLE_US, NULL);

@@ -317,7 +317,7 @@ UDP_TEST(drop_reasons_are_counted)
 	d.data[0] ^= 1;
 	net_send_raw(net, 1, 1, d.data, d.n);
 	d.data[0] ^= 1;
-	d.data[4]++;
+	d.data[4] = UINT8_MAX; /* the major version */
 	net_send_raw(net, 1, 1, d.data, d.n);
 	net->keys = make_test_keys('3', 0);
 	net_send(net, 1, 2, net_datagram(net));

@@ -98,6 +98,10 @@ static void check_round_trip(uint64_t seed, const struct hb_limits *limits, bool
 	rng_heartbeat(&rng, limits, most, &rows, &v);
 	if (seed % 3 == 0)
 		clear_site_fields(&v.header);
+	if (seed % 3 == 2 && limits->n_nodes < NODES_MAX) {
+		v.header.cluster.voters = node_bit(v.header.node);
+		v.header.cluster.may_lack_records = seed & 1;
+	}
 	for (unsigned int i = 0; i < limits->n_groups; i++)
 		rows.observed_groups[i].unmet_prereq = (uint8_t)((i + seed) % PREREQ_COUNT_);
 	keys.sign = seed & 1;
@@ -109,7 +113,9 @@ static void check_round_trip(uint64_t seed, const struct hb_limits *limits, bool
 
 		assert_true(n <= HB_DATAGRAM_MAX);
 		assert_true(part < HB_PARTS_MAX);
-		assert_int_equal(datagram[4], seed % 3 ? WIRE_MAJOR : WIRE_MAJOR_NO_SITES);
+		assert_int_equal(datagram[4], v.header.cluster.voters ? WIRE_MAJOR
+					      : seed % 3	      ? WIRE_MAJOR_ALL_VOTERS
+								      : WIRE_MAJOR_NO_SITES);
 		memset(&d, POISON_BYTE, sizeof d);
 		memset(&scratch, POISON_BYTE, sizeof scratch);
 		assert_int_equal(hb_wire_decode(&(struct hb_datagram){datagram, n}, limits, &keys,

@@ -33,6 +33,10 @@ FAKE(const struct hb_bpf_problem *, attacher_get_problem)(const struct attacher 
 	return fake.has_unfiltered_link && nth == 0 ? &problem : NULL;
 }
 
+FAKE(void, hb_bpf_ignore_grants)(struct hb_bpf *, bool)
+{
+}
+
 FAKE(void, hb_bpf_set_lease)(struct hb_bpf *, uint64_t, ha_time, uint64_t, uint64_t)
 {
 }

@@ -87,6 +87,23 @@ TEST(state_round_trip)
 }
 
 /* The state can be encoded without its on-disk slot, which is the form that traces use. */
+TEST(only_reduced_voters_need_the_newest_version)
+{
+	uint8_t slot[STATE_SLOT_BYTES];
+	struct durable_state in, out;
+	struct slot_info info;
+
+	for (node_mask voters = 0; voters < 3; voters++) {
+		sample_state(1, &in);
+		in.cluster.next_voters = voters;
+		state_encode_slot(&in, 0, slot);
+		assert_int_equal(state_decode_slot(slot, &out), 0);
+		assert_memory_equal(&in, &out, sizeof in);
+		state_slot_inspect(slot, &info);
+		assert_int_equal(info.version > STATE_VERSION_ALL_VOTERS, voters != 0);
+	}
+}
+
 TEST(payload_without_slot)
 {
 	static uint8_t payload[STATE_PAYLOAD_BYTES];

@@ -264,7 +264,7 @@ static void apply_mismatched_header(struct core *c, uint8_t node, const struct h
 {
 	if (member_change_grants_count(c, node))
 		lease_apply_heartbeat_grant(c, node, h);
-	if (!member_change_sender_is_newer(c, h))
+	if (!member_change_sender_is_newer(c, h) && !member_change_peer_has_other_voters(c, node))
 		return;
 	(void)lease_check_newer_record(c, node, &h->cluster.version, &c->desired.cluster.version);
 	lease_check_for_exclusion(c, node, h);

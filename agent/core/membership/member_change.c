@@ -336,6 +336,18 @@ bool member_change_sender_is_newer(const struct core *c, const struct heartbeat_
 	       record_version_compare(&h->cluster.version, &c->desired.cluster.version) > 0;
 }
 
+/*
+ * Returns whether `node` has other nodes configured, and a newer record with reduced voters. It may
+ * have been given a quorum by force, and this node cannot adopt that record (V17).
+ */
+bool member_change_peer_has_other_voters(const struct core *c, unsigned int node)
+{
+	const struct peer *p = &c->peers[node];
+
+	return p->mismatch && cluster_has_reduced_voters(&p->header.cluster) &&
+	       record_version_compare(&p->header.cluster.version, &c->desired.cluster.version) > 0;
+}
+
 static bool peer_has_newer_config(const struct core *c, unsigned int node)
 {
 	const struct peer *p = &c->peers[node];

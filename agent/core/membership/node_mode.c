@@ -124,6 +124,7 @@ static void enter_stopping_mode(struct core *c)
 {
 	set_node_mode(c, NODE_MODE_STOPPING);
 	c->node.stopping_since = c->now;
+	c->node.awaits_voters_since = HA_TIME_ZERO;
 }
 
 /*
@@ -133,17 +134,6 @@ static void enter_stopping_mode(struct core *c)
 static ha_time stop_reply_deadline(const struct core *c)
 {
 	return ha_time_add(c->node.stopping_since, c->cfg.request_timeout_us);
-}
-
-static bool node_has_active_groups(const struct core *c, unsigned int node)
-{
-	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
-		uint8_t state = c->peers[node].groups[g].state;
-
-		if (state != GROUP_OFFLINE && state != GROUP_STOP_FAILED)
-			return true;
-	}
-	return false;
 }
 
 /*
@@ -192,10 +182,31 @@ static bool may_enter_stopped_mode(const struct core *c)
 	       !(c->lease.valid && peers_need_local_vote(c));
 }
 
+/* The absent nodes must be confirmed down first, which takes up to the lease margin (V12). */
+static ha_time voter_wait_deadline(const struct core *c)
+{
+	return ha_time_add(c->node.awaits_voters_since,
+			   c->cfg.request_timeout_us + c->cfg.lease_margin_us);
+}
+
+/* Returns whether this node must stay until it has given up its vote (V13). */
+static bool waits_for_voters(struct core *c)
+{
+	if (!c->lease.valid || !voters_delay_leave(c))
+		return false;
+	if (!c->node.awaits_voters_since.us)
+		c->node.awaits_voters_since = c->now;
+	return !ha_time_reached(voter_wait_deadline(c), c->now);
+}
+
 ha_time node_mode_next_deadline(const struct core *c)
 {
-	return local_hb(c)->mode == NODE_MODE_STOPPING && !is_stop_reply_wait_over(c)
-		       ? stop_reply_deadline(c)
+	if (local_hb(c)->mode != NODE_MODE_STOPPING)
+		return HA_TIME_NEVER;
+	if (!is_stop_reply_wait_over(c))
+		return stop_reply_deadline(c);
+	return c->node.awaits_voters_since.us && ha_time_before(c->now, voter_wait_deadline(c))
+		       ? voter_wait_deadline(c)
 		       : HA_TIME_NEVER;
 }
 
@@ -230,7 +241,7 @@ void node_mode_advance(struct core *c)
 	    is_leave_requested(c))
 		enter_stopping_mode(c);
 	if (local_hb(c)->mode == NODE_MODE_STOPPING && node_local_groups_offline(c) &&
-	    may_enter_stopped_mode(c)) {
+	    may_enter_stopped_mode(c) && !waits_for_voters(c)) {
 		set_node_mode(c, NODE_MODE_STOPPED);
 		c->node.stopped_at = c->now;
 		lease_terminate(c);

@@ -266,6 +266,7 @@ static bool is_local_state_stable(const struct core *c)
 	       h->lease_epoch == h->promised && !c->requests.n_queued && !h->pending_hash &&
 	       c->ratio.applied == 1 && c->desired.cluster.ratio <= 1 &&
 	       !c->desired.cluster.changes_members &&
+	       !cluster_has_reduced_voters(&c->desired.cluster) &&
 	       ha_time_since(c->now, c->heartbeat.changed_at) >= c->cfg.timeout_us;
 }
 

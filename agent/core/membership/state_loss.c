@@ -261,7 +261,8 @@ node_mask state_loss_affected_nodes(const struct core *c)
 
 /*
  * Returns whether `nodes` include all members of a view that one of `nodes` has installed. Those
- * members together know every request that was accepted before that view.
+ * members together know every request that was accepted before that view. A view that is older
+ * than the cluster record may have had other voters, and does not count (V15).
  */
 static bool contains_installed_view(const struct core *c, node_mask nodes)
 {
@@ -270,7 +271,8 @@ static bool contains_installed_view(const struct core *c, node_mask nodes)
 	node_mask_for_each (n, nodes) {
 		const struct view *v = &c->peers[n].header.installed;
 
-		if (v->members && !(v->members & ~nodes))
+		if (v->members && !(v->members & ~nodes) &&
+		    v->epoch >= c->desired.cluster.version.epoch)
 			return true;
 	}
 	return false;

@@ -185,10 +185,20 @@ static node_mask compute_local_clique(struct core *c)
 	return c->membership.clique;
 }
 
+static bool is_overruled_by_other_voters(const struct core *c)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, votes_all_nodes(c))
+		if (c->peers[n].reachable && member_change_peer_has_other_voters(c, n))
+			return true;
+	return false;
+}
+
 static void update_proposed_members(struct core *c)
 {
 	bool out = local_hb(c)->mode == NODE_MODE_STOPPED || !c->node.incarnation_stored ||
-		   state_loss_qdisk_wait_until(c).us;
+		   state_loss_qdisk_wait_until(c).us || is_overruled_by_other_voters(c);
 	node_mask proposed = out ? 0
 			     : member_change_view_frozen_until(c).us
 				     ? local_hb(c)->installed.members
@@ -390,6 +400,17 @@ bool view_is_agreed_by_all(const struct core *c)
 }
 
 /*
+ * Returns whether this node has learned of other voters while its proposal was open. The proposed
+ * members may then be no quorum (V11).
+ */
+static bool is_proposal_outdated(const struct core *c)
+{
+	return !view_equal(&local_hb(c)->accepted, &local_hb(c)->installed) &&
+	       (c->membership.proposal_voters != c->desired.cluster.voters ||
+		c->membership.proposal_next_voters != c->desired.cluster.next_voters);
+}
+
+/*
  * Returns whether all members have accepted this node's proposal `v`, and none has restarted since
  * the proposal.
  */
@@ -415,7 +436,7 @@ static bool is_local_proposal_pending(const struct core *c)
 	if (!local_hb(c)->accepted.members || local_hb(c)->accepted.coordinator != c->self ||
 	    local_hb(c)->accepted.members != local_hb(c)->proposed ||
 	    arbiter_is_view_superseded(c, &local_hb(c)->accepted) ||
-	    local_hb(c)->accepted.epoch != local_hb(c)->promised)
+	    local_hb(c)->accepted.epoch != local_hb(c)->promised || is_proposal_outdated(c))
 		return false;
 	node_mask_for_each (n, local_hb(c)->accepted.members) {
 		const struct peer *p = &c->peers[n];
@@ -513,6 +534,8 @@ static void propose_view_if_ready(struct core *c)
 		return;
 	log_view_event(c, EVENT_VIEW_PROPOSED, &v, local_hb(c)->installed.members);
 	c->replicas.source_epoch = newest_installed_epoch(c, v.members);
+	c->membership.proposal_voters = c->desired.cluster.voters;
+	c->membership.proposal_next_voters = c->desired.cluster.next_voters;
 	accept_view(c, &v);
 }
 
@@ -578,7 +601,7 @@ static void install_view_if_accepted(struct core *c)
 	    view_equal(&local_hb(c)->accepted, &local_hb(c)->installed))
 		return;
 	if (is_self(c, coordinator)
-		    ? !all_members_accepted(c, &local_hb(c)->accepted)
+		    ? !all_members_accepted(c, &local_hb(c)->accepted) || is_proposal_outdated(c)
 		    : !view_equal(&c->peers[coordinator].header.installed, &local_hb(c)->accepted))
 		/*
 		 * The view may be installed only when all members have accepted it, and by the

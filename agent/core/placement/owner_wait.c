@@ -77,7 +77,8 @@ bool owner_wait_is_vouched(const struct core *c, uint16_t group)
 		if (connectivity_get_report(c, n).vouches &&
 		    (c->peers[n].header.knows_continuity || c->cfg.groups[group].parking_hashed))
 			vouching |= node_bit(n);
-	if (owner == NODE_NONE)
+	/* A forced quorum need not intersect the views that came before it (V17). */
+	if (owner == NODE_NONE || c->desired.cluster.may_lack_records)
 		return false;
 	vouching |= node_bit(owner);
 	return votes_is_majority(c, vouching) ||

@@ -850,6 +850,7 @@ void scheduler_place_groups(struct core *c)
 		records_on_desired_change(c);
 	cluster_forget_replaced_config(c);
 	cluster_release_reboot_locks(c);
+	voters_update_record(c);
 	/* Complete a change of nodes, votes or `takeover` once all nodes use it (J4, J9). */
 	member_change_try_complete(
 		c, c->desired.cluster.changes_takeover &&

@@ -186,6 +186,19 @@ void arbiter_record_ping_reply(struct core *c, const struct core_event *event)
 }
 
 /*
+ * An arbiter may have been configured while the voters were reduced. It must not give a quorum to a
+ * node whose vote does not suffice then (V11).
+ */
+static bool is_arbiter_suspended(const struct core *c)
+{
+	const struct cluster_desired *record = &c->desired.cluster;
+
+	return record->changes_members ||
+	       (cluster_has_reduced_voters(record) &&
+		(record->voters != node_bit(c->self) || record->next_voters != record->voters));
+}
+
+/*
  * Returns whether this node has a quorum on its own. Normally two conditions must hold: this node
  * reaches an arbiter, and the peer is unreachable or runs nothing (A3).
  * is_quorate_without_arbiter() covers the exceptions.
@@ -198,7 +211,7 @@ bool arbiter_gives_quorum(const struct core *c)
 	 * The arbiter gives no quorum during a membership change (J4), or to a node that stopped
 	 * cleanly and has not heard from its peer since (A12).
 	 */
-	if (!c->cfg.arbiter || c->desired.cluster.changes_members || arbiter_must_await_peer(c))
+	if (!c->cfg.arbiter || is_arbiter_suspended(c) || arbiter_must_await_peer(c))
 		return false;
 	other = get_pair_peer(c);
 	return is_quorate_without_arbiter(c) ||
@@ -256,7 +269,7 @@ ha_time arbiter_lease_until(const struct core *c)
 {
 	ha_time from = c->arbiter.last_ping_at;
 
-	if (!c->cfg.arbiter || c->desired.cluster.changes_members)
+	if (!c->cfg.arbiter || is_arbiter_suspended(c))
 		return HA_TIME_ZERO;
 	if (may_use_stall_timeout_lease(c))
 		return ha_time_add(c->now, stall_timeout_lease_us(c));
@@ -332,7 +345,7 @@ static uint64_t time_until_heartbeat_overdue(const struct core *c)
  */
 static bool may_start_takeover_wait_early(const struct core *c)
 {
-	if (!c->cfg.arbiter || c->desired.cluster.changes_members || arbiter_must_await_peer(c) ||
+	if (!c->cfg.arbiter || is_arbiter_suspended(c) || arbiter_must_await_peer(c) ||
 	    !is_arbiter_reachable(c) || time_until_heartbeat_overdue(c))
 		return false;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)

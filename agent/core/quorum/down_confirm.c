@@ -209,7 +209,7 @@ static bool is_release_confirmed_by_quorum(const struct core *c, unsigned int a)
 		if (node_has_accepted_view(c, b) && member_confirms_release(c, a, b))
 			others &= ~node_bit(b);
 	}
-	return !votes_is_majority(c, others) &&
+	return !votes_could_be_majority(c, others) &&
 	       !(votes_is_decidable_half(c, others) && !qdisk_lock_is_held(c, others));
 }
 

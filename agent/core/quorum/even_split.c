@@ -8,6 +8,13 @@
 #include "agent/core/state.h"
 
 /*
+ * The Unix times that can enter an epoch: from 2026 to 2057. Any other time means that the clock is
+ * wrong (X11).
+ */
+#define CONFIRM_FIRST_S 1767225600ULL
+#define CONFIRM_SPAN_S	1000000000ULL
+
+/*
  * Returns whether `mask` has exactly half of the votes and whether the lease grants of these nodes
  * are sufficient to keep this node's lease (L9). Either all other voters must have shared a view
  * with this incarnation, or `mask` must contain all members of the installed view. In the second
@@ -118,16 +125,19 @@ void split_reset_state(struct core *c)
  * in `seconds` gives a higher range, so the latest confirmation wins if the clocks are correct
  * (X11).
  */
-static uint64_t next_private_epoch_block(const struct core *c, uint64_t seconds)
+uint64_t split_next_private_epoch(const struct core *c, uint64_t seconds)
 {
 	uint64_t block = (c->membership.highest_epoch >> CONFIRM_BLOCK_BITS) + 1;
-
-	if (seconds < CONFIRM_SECONDS_MAX && block < seconds * NODES_MAX)
-		block = seconds * NODES_MAX;
+	uint64_t elapsed_s = seconds > CONFIRM_FIRST_S ? seconds - CONFIRM_FIRST_S : 0;
 
 	while (block % NODES_MAX != c->self)
 		block++;
-	return block << CONFIRM_BLOCK_BITS;
+	uint64_t epoch = block << CONFIRM_BLOCK_BITS;
+
+	/* The lower half must keep counting, because reservation keys compare only that (E2). */
+	if (elapsed_s < CONFIRM_SPAN_S && epoch >> 32 < elapsed_s)
+		epoch = elapsed_s << 32 | (uint32_t)epoch;
+	return epoch;
 }
 
 uint8_t split_handle_admin_confirm(struct core *c, const struct request *r)
@@ -146,7 +156,7 @@ uint8_t split_handle_admin_confirm(struct core *c, const struct request *r)
 		return REPLY_TARGET_UP;
 	down_record_node_off(c, r->target, incarnation, c->now);
 	if (votes_fencing_decides_split(c) && !node_mask_has(c->quorum.synced_peers, r->target))
-		c->membership.highest_epoch = next_private_epoch_block(c, r->value);
+		c->membership.highest_epoch = split_next_private_epoch(c, r->value);
 	c->quorum.synced_peers |= node_bit(r->target);
 	c->quorum.admin_confirmed |= node_bit(r->target);
 	arbiter_on_admin_confirm(c);

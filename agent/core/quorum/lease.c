@@ -418,6 +418,37 @@ static void extend_lease(struct core *c)
 	update_even_split_flag(c);
 }
 
+/* Returns until when the grants that this node has are a majority of the present voters. */
+static ha_time supported_until(const struct core *c)
+{
+	ha_time until_by[NODES_MAX] = {{0}};
+	node_mask granting = 0;
+
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		until_by[n] = c->peers[n].lease_until;
+	return majority_grants_until(c, until_by, &granting);
+}
+
+/*
+ * The lease of a sole voter never expires, so it must be cut when other votes count again. One more
+ * lease duration leaves time for their grants to arrive (V14).
+ */
+static void limit_lease_to_voters(struct core *c)
+{
+	if (!c->lease.valid || !cluster_has_reduced_voters(&c->desired.cluster))
+		return;
+	ha_time limit = ha_time_max(supported_until(c), ha_time_add(c->now, local_hb(c)->lease_us));
+
+	c->lease.until = ha_time_min(c->lease.until, limit);
+	c->lease.quorum_until = ha_time_min(c->lease.quorum_until, limit);
+}
+
+bool lease_delays_voter_change(const struct core *c)
+{
+	return c->desired.cluster.voters != c->desired.cluster.next_voters && c->lease.valid &&
+	       ha_time_before(supported_until(c), c->lease.until);
+}
+
 /*
  * Applies the grants that the BPF datapath received while this daemon did not run. This must
  * precede the expiry check. The datapath accepts grants only while the lease is valid, so the lease
@@ -463,26 +494,32 @@ static ha_time lease_end_for_datapath(const struct core *c)
 static void publish_lease_change(struct core *c)
 {
 	uint64_t installed = local_hb(c)->installed.epoch;
+	/* The kernel counts the configured votes (V14). */
+	bool daemon_only = cluster_has_reduced_voters(&c->desired.cluster);
 
 	if (c->lease.reported.until.us == lease_end_for_datapath(c).us &&
 	    c->lease.reported.number == c->lease.number &&
 	    c->lease.reported.epoch == local_hb(c)->lease_epoch &&
-	    c->lease.reported.installed == installed)
+	    c->lease.reported.installed == installed &&
+	    c->lease.reported.daemon_only == daemon_only)
 		return;
 	c->lease.reported.until = lease_end_for_datapath(c);
 	c->lease.reported.number = c->lease.number;
 	c->lease.reported.epoch = local_hb(c)->lease_epoch;
 	c->lease.reported.installed = installed;
+	c->lease.reported.daemon_only = daemon_only;
 	struct core_action *a = core_emit_action(c, CORE_ACTION_LEASE);
 	a->lease.until = c->lease.reported.until;
 	a->lease.number = c->lease.number;
 	a->lease.epoch = local_hb(c)->lease_epoch;
 	a->lease.installed = installed;
+	a->lease.daemon_only = daemon_only;
 }
 
 void lease_acquire_or_extend(struct core *c)
 {
 	try_acquire_lease(c);
 	extend_lease(c);
+	limit_lease_to_voters(c);
 	publish_lease_change(c);
 }

@@ -39,9 +39,31 @@ node_mask votes_voting_nodes(const struct core *c)
 	return mask;
 }
 
+bool votes_is_majority_of(const struct core *c, node_mask mask, node_mask voters)
+{
+	if (voters)
+		return votes_sum(c, mask & voters) * 2 > votes_sum(c, voters);
+	return votes_sum(c, mask) * 2 > c->quorum.votes_total;
+}
+
 bool votes_is_majority(const struct core *c, node_mask mask)
 {
-	return votes_sum(c, mask) * 2 > c->quorum.votes_total;
+	const struct cluster_desired *record = &c->desired.cluster;
+
+	return votes_is_majority_of(c, mask, record->voters) &&
+	       (record->next_voters == record->voters ||
+		votes_is_majority_of(c, mask, record->next_voters));
+}
+
+bool votes_could_be_majority(const struct core *c, node_mask mask)
+{
+	return votes_is_majority_of(c, mask, c->desired.cluster.voters) ||
+	       votes_is_majority_of(c, mask, c->desired.cluster.next_voters);
+}
+
+bool votes_has_tie_breaker(const struct core *c)
+{
+	return c->cfg.arbiter || c->cfg.fence_tie || c->cfg.disk_timeout_us;
 }
 
 bool votes_takeover_needs_fencing(const struct core *c)
@@ -74,6 +96,8 @@ static bool fencing_could_decide_split(const struct core *c)
  */
 bool votes_fencing_decides_split(const struct core *c)
 {
+	if (cluster_has_reduced_voters(&c->desired.cluster))
+		return false; /* V11 */
 	if (!c->desired.cluster.changes_members || c->cfg.takeover == TAKEOVER_FENCE)
 		return c->cfg.fence_tie &&
 		       c->desired.cluster.changes_members == c->desired.cluster.changes_takeover;
@@ -97,7 +121,7 @@ static bool qdisk_decides_split(const struct core *c)
 	bool meets =
 		c->reconfig.only_removed && c->desired.cluster.config_hash == c->cfg.config_hash;
 
-	return c->cfg.disk_timeout_us &&
+	return c->cfg.disk_timeout_us && !cluster_has_reduced_voters(&c->desired.cluster) &&
 	       (c->desired.cluster.changes_members == c->desired.cluster.changes_takeover || meets);
 }
 

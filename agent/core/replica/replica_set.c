@@ -221,6 +221,7 @@ static bool has_all_clone_records(struct core *c, unsigned int v)
  *  - The members that kept their records are a majority, so one was in every earlier view.
  *  - All members kept their records and, where fencing lets half of the votes continue,
  *    this node has known all records since it shared a view with each absent voter.
+ * After a forced quorum, the last two are replaced by the copies of all nodes with a vote (V17).
  */
 static bool is_record_known_newest(const struct core *c, unsigned int v)
 {
@@ -231,6 +232,8 @@ static bool is_record_known_newest(const struct core *c, unsigned int v)
 	     c->desired.volumes[v].version.epoch >= c->replicas.source_epoch) ||
 	    is_online_on_last_owner(c, v))
 		return true;
+	if (c->desired.cluster.may_lack_records)
+		return !(votes_voting_nodes(c) & ~with_record);
 	return votes_is_majority(c, with_record) ||
 	       (with_record == members &&
 		(!(c->cfg.fence_tie || votes_fencing_decides_split(c)) ||

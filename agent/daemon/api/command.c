@@ -336,6 +336,20 @@ void method_core_command(struct varlink_call *call, json_t *parameters, void *us
 	parse_and_submit_command(userdata, call, parameters, NULL);
 }
 
+void method_force_quorum(struct varlink_call *call, json_t *parameters, void *userdata)
+{
+	struct api *api = userdata;
+	struct command command = {.kind = REQUEST_FORCE_QUORUM,
+				  .target = api->ctx->self,
+				  .value = clock_wall_us() / USEC_PER_SEC};
+	bool consent;
+
+	if (!api_get_flag_param(call, parameters, "accept_data_loss", &consent))
+		return;
+	command.force = consent;
+	command_submit(api, call, command);
+}
+
 /* Handles RatioSet, which sets the timeout multiplier. A value of 1 removes the multiplier. */
 void method_ratio_set(struct varlink_call *call, json_t *parameters, void *userdata)
 {

@@ -13,7 +13,7 @@
 
 /* ---- methods that holdfastd handles itself, at least in part ---- */
 
-varlink_handler method_core_command, method_ratio_set;
+varlink_handler method_core_command, method_force_quorum, method_ratio_set;
 varlink_handler method_fence_history, method_fence_action, method_ocf_get_context,
 	method_ocf_report, method_ocf_exchange;
 varlink_handler method_config_state, method_config_check;

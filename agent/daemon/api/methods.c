@@ -129,6 +129,8 @@ static const struct varlink_method methods[] = {
 	{METHOD("ClusterStop"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("ClusterShutdown"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("ClusterReboot"), VARLINK_ACCESS_OPERATE, method_core_command},
+	{METHOD("ClusterForceQuorum"), VARLINK_ACCESS_OPERATE, method_force_quorum},
+	{METHOD("GetQuorumPlan"), VARLINK_ACCESS_VIEW, forward_short_query},
 	{METHOD("ClusterMaintenanceOn"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("ClusterMaintenanceOff"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("NodeStandby"), VARLINK_ACCESS_OPERATE, method_core_command},

@@ -257,6 +257,7 @@ bool datapath_set_lease(struct bpf_datapath *datapath, const struct core_action 
 	datapath->lease_number = action->lease.number;
 	if (!datapath->programs)
 		return false;
+	hb_bpf_ignore_grants(datapath->programs, action->lease.daemon_only);
 	hb_bpf_set_lease(datapath->programs, action->lease.number, action->lease.until,
 			 action->lease.epoch, action->lease.installed);
 	return !attacher_get_problem(datapath->attacher, 0);

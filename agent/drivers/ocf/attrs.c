@@ -8,7 +8,7 @@
 
 #define KEY_SIZE (2 * ATTR_NAME_MAX + 16)
 /* upper limit of epochs and counters, so that incrementing cannot overflow */
-#define NUMBER_MAX (1LL << 60)
+#define NUMBER_MAX (1LL << 62)
 
 enum { AT_EPOCH, AT_COUNTER, AT_TEXT, AT_COUNT_ };
 

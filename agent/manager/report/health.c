@@ -619,7 +619,9 @@ static unsigned int count_configured_nodes(const struct health_input *input)
 
 static void check_quorum_redundancy(const struct health_input *input, struct health_report *report)
 {
-	bool complete = true; /* Every vote is present, so only the configuration is at fault. */
+	/* Every vote is present, so only the configuration is at fault. */
+	bool complete = !input->voters;
+	char names[HEALTH_NAMES_SIZE];
 
 	if (count_configured_nodes(input) == 1) {
 		health_add(report, PROBLEM_SINGLE_NODE, "",
@@ -633,6 +635,10 @@ static void check_quorum_redundancy(const struct health_input *input, struct hea
 	} else if (check_unreachable_members(input, report)) {
 		return;
 	}
+	if (input->voters)
+		health_add(report, PROBLEM_VOTERS_REDUCED, "",
+			   "only the votes of %s count until a majority of the nodes is back",
+			   health_format_node_names(input, input->voters, names));
 	health_check_qdisk(input, report);
 	for (const struct health_node *n = input->nodes; n < input->nodes + input->n_nodes; n++)
 		complete &= !n->votes || (n->member && n->reachable && !n->leaving &&

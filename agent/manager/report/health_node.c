@@ -345,6 +345,13 @@ static void describe_no_quorum(const struct health_input *input, char text[HEALT
 			      input->arbiter_silent, input->arbiter_silent);
 	else if (describe_missing_qdisk_vote(input, text))
 		return;
+	else if (input->voters && !node_mask_has(input->voters, input->self))
+		health_format(
+			text,
+			"no quorum: only the votes of %s count, because the cluster continued "
+			"there after the other nodes had left\n"
+			"Start %s",
+			health_format_node_names(input, input->voters, names), names);
 	else if (!receives)
 		health_format(text,
 			      "no heartbeats arrive from other nodes\nCheck the network and "
@@ -355,6 +362,32 @@ static void describe_no_quorum(const struct health_input *input, char text[HEALT
 			      "no quorum: this node is not in a majority of the cluster (%u of "
 			      "%u votes needed) and runs no groups",
 			      input->votes_total / 2 + 1, input->votes_total);
+}
+
+/* Names the way out if the reachable nodes are too few for any quorum (V17). */
+static void check_absent_voters(const struct health_input *input, struct health_report *report)
+{
+	char names[HEALTH_NAMES_SIZE];
+	uint32_t present = 0;
+	node_mask absent = 0;
+
+	for (uint8_t n = 0; n < input->n_nodes; n++)
+		if (n == input->self || input->nodes[n].reachable)
+			present += input->nodes[n].lost_state ? 0 : input->nodes[n].votes;
+		else if (!input->nodes[n].removed)
+			absent |= node_bit(n);
+	/* With an arbiter or fencing as the tie-breaker, `fence confirm` is the way out. */
+	if (!absent || input->quorate || input->elsewhere || input->arbiter ||
+	    2 * present > input->votes_total ||
+	    (input->fence_tie && 2 * present == input->votes_total))
+		return;
+	health_add(report, PROBLEM_VOTERS_ABSENT, "",
+		   "there can be no quorum without %s\n"
+		   "If %s powered off and cannot be started, run on %s: holdfast cluster "
+		   "force-quorum",
+		   health_format_node_names(input, absent, names),
+		   node_mask_count(absent) > 1 ? "they are all" : "it is",
+		   input->nodes[input->self].hosts ? "this node" : "a node that can run groups");
 }
 
 void health_check_quorum(const struct health_input *input, struct health_report *report)
@@ -381,6 +414,7 @@ void health_check_quorum(const struct health_input *input, struct health_report 
 	} else {
 		describe_no_quorum(input, text);
 		health_add(report, PROBLEM_NO_QUORUM, self, "%s", text);
+		check_absent_voters(input, report);
 	}
 	/* A node that has forgotten its votes must not vote until it has caught up (P7). */
 	for (uint8_t n = 0; !input->quorate && n < input->n_nodes; n++)

@@ -1,0 +1,240 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Nodes that leave one after the other and return in any order, and the administrator who forces a
+ * quorum for the last one (docs/design/voters.md).
+ */
+#include "tests/sim/world.h"
+
+#include <stdlib.h>
+
+#define DEPARTURE_STREAM 122
+#define ROUNDS_MAX	 3
+#define DEPARTURES_MAX	 6 /* in one round */
+
+/* ---- the schedule ---- */
+
+static int compare_fault_times(const void *a, const void *b)
+{
+	const struct fault *x = a, *y = b;
+
+	return x->at_us < y->at_us ? -1 : x->at_us > y->at_us;
+}
+
+/* All nodes but one go away, the first one possibly by a crash. Returns the end of the round. */
+static uint64_t add_round(struct schedule *s, uint64_t at, struct rng *rng)
+{
+	uint64_t t = s->config.timeout_us, gap = 12 * t + s->config.lease_margin_us;
+	unsigned int count = s->config.n_nodes - 1U, node = (unsigned int)rng_below(rng, count + 1);
+	uint64_t all_away;
+
+	count = count < DEPARTURES_MAX ? count : DEPARTURES_MAX;
+	all_away = at + (count + 1) * gap;
+	for (unsigned int i = 0; i < count; i++) {
+		s->faults[s->n_faults++] = (struct fault){
+			.at_us = at,
+			.duration_us = all_away - at + rng_below(rng, 2 * gap),
+			.type = i == 0 && rng_chance(rng, 500) ? FAULT_CRASH_NODE : FAULT_LEAVE,
+			.node = (uint8_t)((node + i) % s->config.n_nodes),
+			.link = LINKS_MAX,
+		};
+		at += rng_chance(rng, 800) ? gap : rng_range_log(rng, t / 50, gap);
+	}
+	return all_away + rng_range(rng, gap, 4 * gap);
+}
+
+static void leave_only_one_host(struct schedule *s, struct rng *rng)
+{
+	unsigned int last = (unsigned int)rng_below(rng, s->config.n_nodes);
+
+	if (!s->config.nodes[last].hosts || !s->config.nodes[last].votes || s->member_changes)
+		return;
+	s->absent = (node_mask)((1ULL << s->config.n_nodes) - 1) & ~node_bit(last);
+	s->absence = ABSENCE_OFF;
+	s->last_node = true;
+}
+
+void schedule_add_departures(struct schedule *s)
+{
+	struct rng rng = rng_make(s->seed, DEPARTURE_STREAM);
+	size_t others = rng_chance(&rng, 300) ? 0 : FAULTS_MAX - ROUNDS_MAX * DEPARTURES_MAX;
+	uint64_t start = 20 * s->config.timeout_us + s->config.startup_wait_us, end = start;
+
+	s->n_faults = others = s->n_faults < others ? s->n_faults : others;
+	s->only_departures = others == 0;
+	for (uint64_t rounds = rng_range(&rng, 1, ROUNDS_MAX); rounds > 0; rounds--)
+		end = add_round(s, end, &rng);
+	/* Half of the other faults strike while a change of the voters is likely. */
+	for (size_t i = 0; i < others; i++) {
+		const struct fault *near = &s->faults[rng_range(&rng, others, s->n_faults - 1)];
+		uint64_t at = near->at_us + (rng_chance(&rng, 500) ? near->duration_us : 0);
+
+		s->faults[i].at_us = rng_chance(&rng, 500)
+					     ? rng_range(&rng, start, end)
+					     : at + rng_below(&rng, 3 * s->config.timeout_us);
+	}
+	qsort(s->faults, s->n_faults, sizeof *s->faults, compare_fault_times);
+	s->faults_end_us = end - rng_below(&rng, (end - start) / 4);
+	while (s->n_faults && s->faults[s->n_faults - 1].at_us >= s->faults_end_us)
+		s->n_faults--;
+	if (rng_chance(&rng, 250))
+		leave_only_one_host(s, &rng);
+}
+
+/* ---- what the checks need to know ---- */
+
+static bool is_present(const struct world *w, unsigned int node)
+{
+	return w->node[node].core && !world_is_node_gone(w, node);
+}
+
+static struct cluster_desired get_record(const struct world *w, const struct node *n)
+{
+	struct core_cluster_info info;
+
+	core_get_cluster_info(n->core, (ha_time){node_local_time(n, w->now)}, &info);
+	return info.desired;
+}
+
+bool sim_voters_are_reduced_on(const struct world *w, const struct node *n)
+{
+	const struct cluster_desired record = get_record(w, n);
+
+	return cluster_has_reduced_voters(&record);
+}
+
+bool sim_voters_are_reduced(const struct world *w)
+{
+	for (unsigned int i = 0; i < w->n_nodes; i++)
+		if (is_present(w, i) && sim_voters_are_reduced_on(w, &w->node[i]))
+			return true;
+	return false;
+}
+
+static bool is_majority_of(const struct world *w, node_mask nodes, node_mask voters)
+{
+	uint32_t total = 0, votes = 0;
+
+	for (unsigned int i = 0; i < w->n_nodes; i++) {
+		uint32_t own = !voters || node_mask_has(voters, i) ? world_node_votes(w, i) : 0;
+
+		total += own;
+		votes += node_mask_has(nodes, i) ? own : 0;
+	}
+	return votes * 2 > total;
+}
+
+bool sim_voters_must_outlast_departure(const struct world *w, const struct node *n,
+				       node_mask staying)
+{
+	const struct schedule *s = w->s;
+	bool owns = false, votes = false;
+	unsigned int i;
+
+	if (!n->leave_requested || !s->only_departures || s->fencing || s->operations ||
+	    s->config.disk_timeout_us || s->config.n_nodes == NODES_MAX)
+		return false;
+	for (uint16_t g = 0; g < s->config.n_groups; g++)
+		owns |= node_mask_has(staying, world_find_group_owner(w, g));
+	node_mask_for_each (i, staying)
+		votes |= world_node_votes(w, i) != 0;
+	return owns && votes;
+}
+
+bool sim_voters_await_restoration(const struct world *w)
+{
+	for (unsigned int i = 0; i < w->n_nodes; i++)
+		if (!is_present(w, i))
+			return false;
+	return sim_voters_are_reduced(w);
+}
+
+/* ---- the administrator ---- */
+
+/* Whether the present nodes lack a node that they know as a voter, and that will not return. */
+static bool is_voter_missing(const struct world *w)
+{
+	struct cluster_desired newest = {0};
+	node_mask present = 0;
+
+	for (unsigned int i = 0; i < w->n_nodes; i++) {
+		if (!is_present(w, i))
+			continue;
+		const struct cluster_desired record = get_record(w, &w->node[i]);
+
+		present |= node_bit(i);
+		if (record.version.epoch > newest.version.epoch ||
+		    (record.version.epoch == newest.version.epoch &&
+		     record.version.counter > newest.version.counter))
+			newest = record;
+	}
+	if (!(w->s->absent & ~present) ||
+	    (!w->s->last_node && !cluster_has_reduced_voters(&newest)))
+		return false;
+	return !is_majority_of(w, present, newest.voters) ||
+	       !is_majority_of(w, present, newest.next_voters);
+}
+
+static void power_off_lost_nodes(struct world *w)
+{
+	unsigned int i;
+
+	node_mask_for_each (i, w->lost) {
+		w->lost &= ~node_bit(i);
+		invariant_on_departure(w, &w->node[i]);
+		node_crash(w, &w->node[i], false);
+	}
+}
+
+bool sim_voters_admin_repair(struct world *w)
+{
+	if (!is_voter_missing(w) || w->now < w->repair_at + 4 * w->s->config.timeout_us)
+		return false;
+	for (uint8_t i = 0; i < w->n_nodes; i++) {
+		const struct sim_command force = {
+			.node = i,
+			.kind = REQUEST_FORCE_QUORUM,
+			.target = i,
+			.ratio = 1, /* accepts a loss of data */
+			.value = world_calendar_time(w),
+		};
+		struct core_self_info self;
+
+		if (!is_present(w, i) || !w->s->config.nodes[i].hosts || !world_node_votes(w, i))
+			continue;
+		core_get_self_info(w->node[i].core, (ha_time){node_local_time(&w->node[i], w->now)},
+				   &self);
+		if (self.lease_valid)
+			return false;
+		power_off_lost_nodes(w);
+		command_issue(w, &force);
+		return true;
+	}
+	return false;
+}
+
+void sim_voters_on_logged_event(struct world *w, const struct event *e)
+{
+	unsigned int i;
+
+	w->stats.voters_reduced += e->id == EVENT_VOTERS_REDUCED;
+	if (e->id != EVENT_QUORUM_FORCED)
+		return;
+	w->stats.quorums_forced++;
+	node_mask_for_each (i, (node_mask)e->arg[0])
+		sim_fence_record_down(w, i, w->inv.history[i].incarnation);
+	/* If the node claims to know all records, no command may be lost (I5). */
+	if (e->arg[1])
+		invariant_forget_accepted_commands(w);
+}
+
+bool sim_voters_bring_nodes_back(struct world *w)
+{
+	unsigned int i;
+
+	if (!w->s->last_node || w->absent_nodes_returned)
+		return false;
+	w->absent_nodes_returned = true;
+	node_mask_for_each (i, w->s->absent)
+		node_boot(w, &w->node[i]);
+	return true;
+}
