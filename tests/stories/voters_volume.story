@@ -14,7 +14,7 @@ story the last voter writes alone, and the standby catches up when it returns
 
 story the stale replica is not promoted after the last voter has lost its state (V12)
 	n0 writes as the last voter; power off n0; set on_disk[n0]=no; the replicas disconnect
-	boot all; during 3s not g0 on n1
+	boot all; wait 3s; g0 nowhere; n1.cluster.desired.voters = {n0}
 
 story data that may be stale need consent, and are used only after a promotion
 	started; power off all; boot n1; wait 1s; n1 forces quorum -> STALE_REPLICA
