@@ -68,6 +68,7 @@ static bool is_node_reachable_in_status(const json_t *server)
 static bool is_node_confirmed_down(const json_t *server)
 {
 	return !is_node_reachable_in_status(server) &&
+	       *field_get_string(server, "down_confirmation") &&
 	       !field_equals(server, "down_confirmation", "not-confirmed");
 }
 
