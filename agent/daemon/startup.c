@@ -30,6 +30,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define STORE_WAIT_US (2 * USEC_PER_SEC)
 
@@ -53,6 +54,8 @@ static int load_startup_config(struct agent *agent)
 	if (r < 0)
 		return r;
 	r = node_name_find(agent->ctx.config, agent->options->config_path, agent->options->node);
+	if (r == -EADDRNOTAVAIL)
+		(void)sleep(1); /* systemd starts the daemon again, and would flood the journal. */
 	if (r < 0)
 		return r;
 	agent->ctx.self = (uint8_t)r;

@@ -32,14 +32,13 @@ static bool is_remembered(const struct config *config, uint8_t node, struct name
 	       strcmp(stored, ret->expected) == 0;
 }
 
-/* A clone of a node has its files, but should have neither its machine ID nor its addresses. */
+/* Returns the node whose name this machine has stored, or -1. */
 static int find_remembered_node(const struct config *config)
 {
 	struct name_file file = {0};
 
 	for (uint8_t n = 0; n < config->n_nodes; n++)
-		if (!config->nodes[n].removed && is_remembered(config, n, &file) &&
-		    config_has_local_link(&config->nodes[n]))
+		if (!config->nodes[n].removed && is_remembered(config, n, &file))
 			return n;
 	return -1;
 }
@@ -47,12 +46,12 @@ static int find_remembered_node(const struct config *config)
 int node_name_find(const struct config *config, const char *config_path, const char *name)
 {
 	char hostname[HOSTNAME_SIZE];
-	int n;
+	int n, remembered = name ? -1 : find_remembered_node(config);
 
+	/* A clone of a node has its files, but should not have its machine ID or addresses. */
+	if (remembered >= 0 && config_has_local_link(&config->nodes[remembered]))
+		return remembered;
 	if (!name) {
-		n = find_remembered_node(config);
-		if (n >= 0)
-			return n;
 		n = hostname_get_node_name(hostname);
 		if (n < 0)
 			return n;
@@ -61,6 +60,13 @@ int node_name_find(const struct config *config, const char *config_path, const c
 	n = config_find_node(config, name);
 	if (n >= 0)
 		return n;
+	if (remembered >= 0) {
+		log_err("this machine was node %s, but has none of that node's addresses, and %s "
+			"has no node named \"%s\" (the host name). Holdfast can start once the "
+			"machine has such an address",
+			config->nodes[remembered].name, config_path, name);
+		return -EADDRNOTAVAIL;
+	}
 	if (config_find_node_slot(config, name) >= 0)
 		log_err("this node, %s, was removed from cluster %s, so holdfastd will not "
 			"start. To add it again, run on a node of that cluster: holdfast node add",

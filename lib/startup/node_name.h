@@ -8,7 +8,8 @@
 
 /*
  * Returns the index of this node, or logs the reason and returns -errno. `name` is the argument of
- * --node, or NULL. `config_path` is used in messages.
+ * --node, or NULL. `config_path` is used in messages. -EADDRNOTAVAIL means that the result may
+ * change when an address is assigned, for example by DHCP.
  */
 _must_check_ int node_name_find(const struct config *config, const char *config_path,
 				const char *name);

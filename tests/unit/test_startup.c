@@ -131,7 +131,8 @@ TEST(clone_of_a_machine_does_not_take_its_stored_name, setup, scratch_remove)
 	node_name_remember(config, 0);
 	assert_int_equal(node_name_find(config, "conf", NULL), 0);
 	has_link = false;
-	assert_int_equal(node_name_find(config, "conf", NULL), -EINVAL);
+	/* The address may still come, so systemd must start the daemon again (case last-6). */
+	assert_int_equal(agent_exit_code(node_name_find(config, "conf", NULL)), AGENT_EXIT_FAILURE);
 	has_link = true;
 	scratch_write("state/node-name", "n0 id-of-another-machine", 0600);
 	assert_int_equal(node_name_find(config, "conf", NULL), -EINVAL);
