@@ -405,6 +405,11 @@ def test_site_switch(use_cluster):
     )
 
 
+def names_third_etcd_member(c):
+    status = ' '.join(c.cli(c.names[0], 'status', check=False).stdout.split())
+    return f'10.{NETS["third"]}.0.241:2379 does not answer' in status
+
+
 @pytest.mark.slow
 def test_isolated_site_fails_over(use_cluster):
     """The active site is isolated, and the other site takes over automatically."""
@@ -416,7 +421,11 @@ def test_isolated_site_fails_over(use_cluster):
     w.freeze_etcd(['third'])  # simulate one slow etcd member
     time.sleep(6)
     check(w.active() == [w.here], 'one slow member of etcd was too much')
+    # No failover is possible now, and both sites must say so (case last-7).
+    for c in (w.here, w.there):
+        c.wait('the status to name the member', lambda c=c: names_third_etcd_member(c), 60)
     w.freeze_etcd(['third'], False)
+    w.there.wait('the warning to end', lambda: not names_third_etcd_member(w.there))
     w.cut('here')
     begin = time.monotonic()
     w.wait_active(w.there, 'the active site is cut off')

@@ -42,7 +42,8 @@ static struct {
 	uint32_t round;
 	struct site_record record;
 	char errmsg[ETCD_TEXT_SIZE];
-	uint64_t *skipped_us; /* Clock offset, shared with the helper. */
+	char second_url[ETCD_URL_SIZE]; /* Another member for the settings, or empty. */
+	uint64_t *skipped_us;		/* Clock offset, shared with the helper. */
 } fixture;
 
 static uint64_t read_us(clockid_t id)
@@ -124,6 +125,7 @@ static void send_settings(const char *url, const char *user)
 				  .secret = "that both have"};
 
 	(void)snprintf(s.url[0], sizeof s.url[0], "%s", url);
+	memcpy(s.url[1], fixture.second_url, sizeof s.url[1]);
 	(void)snprintf(s.user, sizeof s.user, "%s", user);
 	(void)snprintf(s.password_file, sizeof s.password_file, "%s/password", fixture.dir);
 	assert_int_equal(send(fixture.fd, &s, sizeof s, 0), sizeof s);
@@ -375,6 +377,54 @@ TEST(silent_name_server_does_not_block)
 	advance_clock_s(7 * 24 * 3600);
 	assert_renewal_succeeds(); /* The helper abandons the hanging lookup. */
 	assert_int_equal(close(server.fd), 0);
+}
+
+/* Renews the lease until the helper's warning is `expected`. */
+static void wait_for_warning(const char *expected)
+{
+	for (int i = 0; assert_renewal_succeeds(), strcmp(fixture.errmsg, expected) != 0; i++) {
+		if (i == 600)
+			fail_msg("the warning is \"%s\"", fixture.errmsg);
+		advance_clock_s(30);
+		(void)poll(NULL, 0, 50);
+	}
+}
+
+/* The lease needs only one member, but a site failover may need each of them (case last-7). */
+TEST(dead_member_is_reported)
+{
+	(void)strcpy(fixture.second_url, "http://127.0.0.1:9");
+	start_helper(URL, "");
+	wait_for_warning("http://127.0.0.1:9 does not answer. A site failover may be impossible");
+	(void)strcpy(fixture.second_url, URL);
+	send_settings(URL, "");
+	for (int i = 0; i < 20; i++) {
+		assert_renewal_succeeds();
+		assert_string_equal(fixture.errmsg, "");
+		advance_clock_s(30);
+		(void)poll(NULL, 0, 50);
+	}
+	fixture.second_url[0] = '\0';
+}
+
+TEST(hanging_member_does_not_delay_renewals)
+{
+	const struct sockaddr_in address = {AF_INET, htons(99), {htonl(INADDR_LOOPBACK)}, {0}};
+	struct pollfd member = {socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), POLLIN, 0};
+	ha_time begin;
+
+	assert_int_equal(bind(member.fd, (const struct sockaddr *)&address, sizeof address), 0);
+	assert_int_equal(listen(member.fd, 4), 0);
+	(void)strcpy(fixture.second_url, "http://127.0.0.1:99");
+	start_helper(URL, "");
+	fixture.second_url[0] = '\0';
+	assert_renewal_succeeds();
+	assert_int_equal(poll(&member, 1, 30000), 1);
+	begin = clock_boottime();
+	assert_renewal_succeeds();
+	/* A renewal that waited for the member would take half of its 20 s timeout. */
+	assert_true(ha_time_since(clock_boottime(), begin) < 9 * USEC_PER_SEC);
+	assert_int_equal(close(member.fd), 0);
 }
 
 int main(void)

@@ -6,6 +6,7 @@
 #include "lib/util/file.h"
 
 #include <arpa/inet.h>
+#include <assert.h>
 #include <curl/curl.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -491,6 +492,30 @@ int etcd_client_post_txn(struct etcd_client *c, const char *body, char **ret,
 		c->current = (c->current + 1) % c->n;
 	}
 	return r < 0 ? r : -EBADMSG;
+}
+
+uint8_t etcd_client_find_silent_members(const struct etcd_client *client, const char *body)
+{
+	char errmsg[ETCD_TEXT_SIZE];
+	struct etcd_client *c;
+	uint8_t silent = 0;
+
+	static_assert(ETCD_MEMBERS_MAX <= 8);
+	if (etcd_client_new(&client->settings, client, &c) < 0)
+		return 0;
+	/* A login is expensive for etcd, so use the existing session. */
+	c->token = client->token ? strdup(client->token) : NULL;
+	c->auth_disabled = client->auth_disabled;
+	for (size_t i = 0; i < c->n; i++) {
+		const struct http_request q = {i, "kv/txn", body, c->settings.timeout_us / 2};
+		struct http_body reply = {NULL, 0};
+
+		if (post_authenticated(c, &q, &reply, errmsg) < 0)
+			silent |= (uint8_t)(1U << i);
+		free(reply.text);
+	}
+	(void)etcd_client_free(c);
+	return silent;
 }
 
 int etcd_client_get_status(struct etcd_client *c, char **ret)

@@ -25,6 +25,7 @@ struct etcd_helper {
 	struct etcd_client *client;
 	struct etcd_state known;
 	struct etcd_history history;
+	struct etcd_survey survey;
 	ha_time size_check_at;	      /* Time of the next check of etcd's database size. */
 	char warning[ETCD_TEXT_SIZE]; /* Warning that etcd is nearly full, or empty. */
 };
@@ -54,6 +55,8 @@ static int apply_settings(struct etcd_helper *etcd, const struct etcd_settings *
 		return -EBADMSG;
 	if (strcmp(s->pair, etcd->settings.pair) != 0)
 		etcd->known = (struct etcd_state){.errmsg = ""};
+	if (memcmp(s->url, etcd->settings.url, sizeof s->url) != 0)
+		etcd_survey_reset(&etcd->survey);
 	etcd->settings = *s;
 	r = etcd_client_new(s, etcd->client, &client);
 	(void)etcd_client_free(etcd->client);
@@ -102,6 +105,17 @@ static void update_cached_state(struct etcd_helper *etcd, const struct etcd_stat
 	etcd->known.automatic = before.automatic;
 }
 
+/* Stores what threatens an etcd that still works, or "". */
+static void format_warning(const struct etcd_helper *etcd, char ret[static ETCD_TEXT_SIZE])
+{
+	if (etcd->survey.silent)
+		(void)snprintf(ret, ETCD_TEXT_SIZE,
+			       "%.44s does not answer. A site failover may be impossible",
+			       etcd->settings.url[__builtin_ctz(etcd->survey.silent)]);
+	else
+		memcpy(ret, etcd->warning, ETCD_TEXT_SIZE);
+}
+
 static void handle_round_request(struct etcd_helper *etcd, const struct etcd_round *request,
 				 struct etcd_reply *reply)
 {
@@ -143,12 +157,15 @@ static void handle_round_request(struct etcd_helper *etcd, const struct etcd_rou
 	reply->since_s = etcd->known.since_s;
 	reply->off = state.off;
 	reply->fails_over = etcd_may_fail_over(&etcd->settings, &etcd->known, now_s);
-	memcpy(reply->text, *state.errmsg ? state.errmsg : etcd->warning, sizeof reply->text);
+	if (*state.errmsg)
+		memcpy(reply->text, state.errmsg, sizeof reply->text);
+	else
+		format_warning(etcd, reply->text);
 }
 
 /*
- * Compacts etcd's history and checks its database size. This runs after the reply has been sent, so
- * that holdfastd does not wait for it.
+ * Compacts etcd's history, and checks its members and its database size. This runs after the reply
+ * has been sent, so that holdfastd does not wait for it.
  */
 static void run_etcd_maintenance(struct etcd_helper *etcd, const struct etcd_reply *reply)
 {
@@ -160,7 +177,10 @@ static void run_etcd_maintenance(struct etcd_helper *etcd, const struct etcd_rep
 
 	if (old)
 		etcd_client_compact(etcd->client, old);
-	if (reply->result < 0 || !ha_time_reached(etcd->size_check_at, now))
+	if (reply->result < 0)
+		return;
+	etcd_survey_advance(&etcd->survey, etcd->client, &etcd->settings, now);
+	if (!ha_time_reached(etcd->size_check_at, now))
 		return;
 	etcd->size_check_at = ha_time_add(now, SIZE_CHECK_US);
 	if (etcd_client_get_status(etcd->client, &status) >= 0)
@@ -194,6 +214,7 @@ int etcd_helper_run(int fd)
 	}
 	if (r == -EBADMSG)
 		log_err("etcd: version mismatch or invalid message from holdfastd");
+	etcd_survey_reset(&etcd.survey);
 	(void)etcd_client_free(etcd.client);
 	return r < 0 ? 1 : 0;
 }
