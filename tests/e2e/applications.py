@@ -272,6 +272,7 @@ APPLICATIONS = {
         ('/home', '/opt/a', '/var/lib/samba'),
         'smbclient',
         f'{LOGIN}; install -d -o a /opt/a\n'
+        'if systemctl -q is-active winbind; then systemctl disable --now winbind; fi\n'
         r'printf "[global]\nnetbios name = files\n[a]\npath = /opt/a\nwritable = yes\n" '
         '>>/etc/samba/smb.conf',
         r'printf "word\nword\n" | smbpasswd -sa a',
