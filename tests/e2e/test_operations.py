@@ -335,7 +335,8 @@ def test_last_needed_voter_stops_without_force(use_cluster):
     c.wait('it to be gone', lambda: c.object('n1', 'nodes', 'n3')['state'] == 'unreachable')
     c.do('n1', 'node', 'stop', 'n2', '--yes', '--wait')
     c.wait_members('n1', ['n1'])
-    check(c.current('n1', 'web') == 'n1' and not c.events('n1', 'group-stopping'), 'web stays')
+    stopped = [e['message'].split()[1] for e in c.events('n1', 'group-stopping')]
+    check(c.current('n1', 'web') == 'n1' and stopped == ['db'], f'stopped: {stopped}')
     c.do('n1', 'node', 'start', 'n2', '--wait')
     c.wait('db to start again', lambda: c.current('n1', 'db') == 'n2')
 
