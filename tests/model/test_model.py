@@ -31,6 +31,7 @@ MODELS = {
     'p_': 'parking.pml',
     'h_': 'parking_pair.pml',
     'n_': 'voters.pml',
+    'm_': 'manual.pml',
 }
 
 # Maps the name of each model configuration to its preprocessor definitions. HOSTS is the mask of
@@ -92,6 +93,7 @@ CONFIGURATIONS = {
     'n_lease_last': 'LEASES HOLDER=2',
     'n_restart': 'RESTARTS=1',
     'n_lost': 'LOSSES=1',
+    'm_pair': 'WRITES=7',
 }
 # Configurations with larger bounds, which are checked only with FULL=1. They need up to 7 GB each.
 FULL_CONFIGURATIONS = {
@@ -171,6 +173,10 @@ MUTANTS = {
     'n_old_lease': 'WRITES=5 LEASES',
     'n_unconfirmed': 'WRITES=5 LEASES HOLDER=2',
     'n_lost_votes': 'WRITES=5 LOSSES=1',
+    'm_any_node': '',
+    'm_remembers_view': '',
+    'm_absent_is_left': '',
+    'm_trusts_own_data': '',
     'f_with_head': '',
     'f_with_kept': '',
     'f_waive_without': 'LEAVE',
