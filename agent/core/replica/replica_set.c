@@ -320,7 +320,8 @@ bool replicas_unreported_on(const struct core *c, uint16_t group, unsigned int n
 		if (resource != UINT16_MAX && c->cfg.resources[resource].group == group &&
 		    node_mask_has(c->desired.volumes[v].up_to_date, node) &&
 		    (state == REPLICA_UNKNOWN ||
-		     (is_volume_never_used(c, v) && !replicas_usable_on(c, v, node))))
+		     (is_volume_never_used(c, v) && state != REPLICA_ROLLED_BACK &&
+		      !replicas_usable_on(c, v, node))))
 			return true;
 	}
 	return false;
