@@ -204,6 +204,11 @@ struct cluster_desired {
 	node_mask voters, next_voters;
 	/* Quorum was forced, and an absent node may have newer records of volumes (V17). */
 	bool may_lack_records;
+	/*
+	 * A node that has just started cannot continue without the others, even if it is the only
+	 * voter (V19). Set only while the voters are reduced.
+	 */
+	bool start_needs_all;
 };
 
 static inline bool cluster_has_reduced_voters(const struct cluster_desired *record)

@@ -409,6 +409,7 @@ struct config {
 	enum takeover takeover;
 	/* The arbiter addresses, or NULL. A reply from any one of them is enough. */
 	char **arbiters;
+	bool manual_mode;	/* the setting; config_is_manual_mode() says whether it applies */
 	uint8_t kernel_support; /* enum kernel_support */
 	uint8_t quorum_loss; /* enum final_action; FINAL_STOP_GROUP only stops the groups (W5). */
 	struct timing_config timing;
@@ -658,6 +659,8 @@ bool config_waits_for_watchdogs(const struct config *config);
 bool config_fencing_breaks_tie(const struct config *config);
 /* Returns true if one of two nodes may continue on its own while an arbiter answers (rule A1). */
 bool config_has_arbiter(const struct config *config);
+/* Returns true if only an administrator can replace the owner of two nodes (rule V18). */
+bool config_is_manual_mode(const struct config *config);
 /*
  * Returns true if the nodes ping the arbiter and compare the results, whether or not the arbiter is
  * a tie-breaker (A23).
@@ -878,6 +881,8 @@ char *config_text_remove_entry(const char *text, const char *group, const char *
  */
 char *config_text_replace_key(const char *text, const char *group, const char *resource,
 			      const char *key, const char *setting);
+/* Likewise for a key of the section `cluster`. */
+char *config_text_replace_cluster_key(const char *text, const char *key, const char *setting);
 
 /* ---- printing, in the file's own syntax ---- */
 

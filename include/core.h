@@ -742,6 +742,7 @@ struct core_self_info {
 	uint32_t votes_total, votes_view;
 	node_mask voters;      /* the only nodes whose votes count at present (V10); 0: all */
 	bool may_lack_records; /* An absent node may know more than a forced quorum would (V17). */
+	bool awaits_all_nodes; /* This node has just started, and cannot continue alone (V19). */
 	bool holds_nothing;    /* Every group is OFFLINE here. */
 	/* Every group is OFFLINE here, or is parked or stopping behind the lease filter (W2). */
 	bool offline_or_contained;

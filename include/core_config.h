@@ -315,6 +315,8 @@ struct core_config {
 	 * (A23).
 	 */
 	bool pings_arbiter;
+	/* Two nodes have no tie-breaker, and only the node that runs the groups votes (V18). */
+	bool manual_mode;
 	uint64_t disk_timeout_us; /* duration of the quorum disk lock (B5); 0: no quorum disk */
 	/* ---- active and passive sites (docs/design/sites.md) ---- */
 	bool site; /* This cluster is paired with another site. */

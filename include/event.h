@@ -122,6 +122,7 @@ enum event_id {
 	EVENT_VOTERS_REDUCED = 340,
 	EVENT_VOTERS_RESTORED = 341,
 	EVENT_QUORUM_FORCED = 342,
+	EVENT_VOTE_MOVED = 343,
 	/* 35x: fencing (docs/design/fencing.md) */
 	EVENT_FENCE_REQUESTED = 350, /* A node was chosen to carry out the fencing. */
 	EVENT_FENCE_DELAYED = 351,

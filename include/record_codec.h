@@ -79,13 +79,19 @@ static inline void codec_cluster_voters(struct codec *c, struct cluster_desired 
 					bool present)
 {
 	if (present) {
+		uint8_t flags = (uint8_t)(record->may_lack_records | record->start_needs_all << 1);
+
 		codec_u32(c, &record->voters);
 		codec_u32(c, &record->next_voters);
-		codec_bool(c, &record->may_lack_records);
-		codec_validate(c, cluster_needs_voter_format(record));
+		codec_u8(c, &flags);
+		if (c->is_reader) {
+			record->may_lack_records = flags & 1;
+			record->start_needs_all = flags & 2;
+		}
+		codec_validate(c, flags < 4 && cluster_needs_voter_format(record));
 	} else if (c->is_reader) {
 		record->voters = record->next_voters = 0;
-		record->may_lack_records = false;
+		record->may_lack_records = record->start_needs_all = false;
 	}
 }
 

@@ -42,6 +42,7 @@ void core_get_self_info(const struct core *c, ha_time now, struct core_self_info
 		.votes_view = votes_sum(c, local_hb(c)->installed.members),
 		.voters = c->desired.cluster.voters ?: c->desired.cluster.next_voters,
 		.may_lack_records = forced_quorum_may_lack_records(c),
+		.awaits_all_nodes = votes_await_all_nodes(c),
 		.lease_by_even_split = c->lease.by_even_split,
 		.holds_nothing = node_local_groups_offline(c),
 		.offline_or_contained = parking_all_offline_or_contained(c),

@@ -80,6 +80,8 @@ bool votes_is_majority(const struct core *c, node_mask mask);
 bool votes_could_be_majority(const struct core *c, node_mask mask);
 /* Whether an arbiter, fencing or a quorum disk is configured to decide even splits. */
 bool votes_has_tie_breaker(const struct core *c);
+/* Whether this node must meet all others first, because they may have replaced it (V19). */
+bool votes_await_all_nodes(const struct core *c);
 /* Whether lease expiry is not enough to confirm a node down (Q4, J9). */
 bool votes_takeover_needs_fencing(const struct core *c);
 /* Returns whether fencing is the tie-breaker when the votes are split evenly (X8, J9). */

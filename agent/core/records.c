@@ -31,7 +31,7 @@ static uint64_t hash_cluster_record(uint64_t h, const struct cluster_desired *re
 		h = hash64_u64(h, record->site_term);
 	if (cluster_has_reduced_voters(record) || record->may_lack_records)
 		h = hash64_u64(hash64_u64(h, (uint64_t)record->voters << 32 | record->next_voters),
-			       record->may_lack_records);
+			       (uint64_t)record->start_needs_all << 1 | record->may_lack_records);
 	return hash64_u64(hash64_u64(h, record->config_generation), record->config_hash);
 }
 

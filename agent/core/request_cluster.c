@@ -126,10 +126,12 @@ static node_mask members_with_config(const struct core *c, uint64_t hash, bool r
  */
 static bool may_change_membership(const struct core *c)
 {
-	bool halves = votes_has_tie_breaker(c);
+	bool halves = votes_has_tie_breaker(c) || c->cfg.manual_mode;
+	/* In manual mode, all nodes vote again before the first one switches (V18). */
+	bool stays_reduced = cluster_has_reduced_voters(&c->desired.cluster) && !c->cfg.manual_mode;
 	node_mask members = local_hb(c)->installed.members;
 
-	return votes_is_majority(c, members) && !cluster_has_reduced_voters(&c->desired.cluster) &&
+	return votes_is_majority(c, members) && !stays_reduced &&
 	       !(halves && (votes_voting_nodes(c) & ~members & ~c->reconfig.removes)) &&
 	       down_all_confirmed(c, c->reconfig.removes) &&
 	       (!c->reconfig.changes_takeover ||

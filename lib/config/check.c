@@ -308,7 +308,7 @@ static void check_arbiter_applicable(const struct config *config, struct config_
 {
 	unsigned int line = config_cluster_key_line(config, "arbiter");
 
-	if (config_has_arbiter(config))
+	if (config_has_arbiter(config) || config_is_manual_mode(config))
 		return;
 	if (config_has_quorum_disk(config))
 		config_report_error(report, line,
@@ -567,7 +567,7 @@ static void check_quorum_votes(const struct config *config, struct config_report
 			report, line,
 			"nodes: no node has a vote, so the cluster can never have quorum. Set "
 			"votes = 1 for one or more nodes");
-	if (votes.total == 0 || config_count_nodes(config) == 1)
+	if (votes.total == 0 || config_count_nodes(config) == 1 || config_is_manual_mode(config))
 		return;
 	if (config->arbiters && config->takeover == TAKEOVER_LEASE &&
 	    config_count_nodes(config) == 2)
@@ -588,7 +588,9 @@ static void check_quorum_votes(const struct config *config, struct config_report
 			"fails. For floating IPs, set cluster.arbiter to an external address "
 			"that always answers pings, such as the gateway. Otherwise use a shared "
 			"disk (quorum_disk), add a third node (witness = true if it runs no "
-			"groups), or configure fencing for both and set takeover = \"fence\"");
+			"groups), or configure fencing for both and set takeover = \"fence\". To do "
+			"without automatic failover, set manual_mode = true; it needs two equal "
+			"nodes and takeover = \"lease\"");
 	else if (votes.voters > 2 && votes.max * 2 > votes.total)
 		config_report_warning(
 			report, votes.biggest->line,

@@ -68,7 +68,7 @@ static void check_no_arbiter_with_volumes(const struct config *config, struct co
 			report, config_cluster_key_line(config, "arbiter"),
 			"arbiter: with an arbiter alone, both nodes could write to a %s while "
 			"they cannot reach each other. Use a quorum_disk, fencing, or a third "
-			"node (witness = true) instead",
+			"node (witness = true) instead, or set manual_mode = true",
 			config->n_volumes     ? "volume"
 			: config->n_databases ? "database"
 					      : "promotable clone");

@@ -253,21 +253,44 @@ static const char *skip_setting(const char *at)
 	return *at == ';' || *at == ',' ? at + 1 + (at[1] == ' ') : at;
 }
 
+/* Returns the setting `key` among those that begin at `at`, or else the end of these settings. */
+static const char *find_setting(const char *at, const char *key)
+{
+	at = skip_space_and_comments(at);
+	while (isalpha((unsigned char)*at) && !token_is_name(at, key))
+		at = skip_space_and_comments(skip_setting(at));
+	return at;
+}
+
+/* `open` points to the opening brace of the settings. */
+static char *replace_setting(const char *text, const char *open, const char *key,
+			     const char *setting)
+{
+	const char *at = find_setting(open + 1, key);
+
+	if (!*at)
+		return NULL;
+	return splice_text(text, at, token_is_name(at, key) ? skip_setting(at) : at, setting);
+}
+
 char *config_text_replace_key(const char *text, const char *group, const char *resource,
 			      const char *key, const char *setting)
 {
 	struct scan s = resource ? scan_list_in_group(text, group, "resources", resource)
 				 : scan_list_for_entry(text, "groups", group);
-	const char *at;
 
-	if (!s.closed || !s.found.end)
+	return s.closed && s.found.end ? replace_setting(text, s.found.begin, key, setting) : NULL;
+}
+
+char *config_text_replace_cluster_key(const char *text, const char *key, const char *setting)
+{
+	const char *at = find_setting(text, "cluster");
+
+	if (!token_is_name(at, "cluster"))
 		return NULL;
-	at = skip_space_and_comments(s.found.begin + 1);
-	while (isalpha((unsigned char)*at) && !token_is_name(at, key))
-		at = skip_space_and_comments(skip_setting(at));
-	if (!*at)
-		return NULL;
-	return splice_text(text, at, token_is_name(at, key) ? skip_setting(at) : at, setting);
+	at = skip_space_and_comments(conftext_token_end(at)); /* "=" or ":" */
+	at = skip_space_and_comments(conftext_token_end(at));
+	return *at == '{' ? replace_setting(text, at, key, setting) : NULL;
 }
 
 char *config_text_remove_entry(const char *text, const char *group, const char *list,

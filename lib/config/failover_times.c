@@ -279,6 +279,10 @@ static void print_node_failure_times(const struct config *config,
 					      &times->lease, out);
 	}
 	print_best_typical_worst_line("groups start on other nodes", &times->takeover, out);
+	if (config_is_manual_mode(config))
+		(void)fprintf(
+			out,
+			"  in manual mode, the owner's groups also wait for holdfast cluster force-quorum\n");
 	if (config->takeover == TAKEOVER_FENCE)
 		(void)fprintf(
 			out,

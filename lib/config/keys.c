@@ -39,6 +39,7 @@ static const struct config_key cluster[] = {
 	 AT(config, port), .min = 1, .max = 65535, .default_value = "7410"},
 	{KEY("takeover", takeover), AT(config, takeover), .default_value = "lease"},
 	{KEY("arbiter", addresses), AT(config, arbiters), .min = 1, .max = CONFIG_ARBITERS_MAX},
+	{KEY("manual_mode", bool), AT(config, manual_mode), .default_value = "false"},
 	{KEY("ebpf", kernel_support), .needs_restart = true,
 	 AT(config, kernel_support), .default_value = "auto"},
 	{KEY("on_quorum_loss", quorum_loss), AT(config, quorum_loss),

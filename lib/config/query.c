@@ -29,18 +29,25 @@ bool config_has_quorum_disk(const struct config *config)
 	return config->quorum_disk.device;
 }
 
-/*
- * Returns whether an arbiter is configured and the cluster meets the conditions under which it acts
- * as the tie-breaker (protocol.md, rule A1).
- */
-bool config_has_arbiter(const struct config *config)
+/* Returns whether the cluster has two equal nodes, and neither fencing nor a quorum disk. */
+static bool is_plain_pair(const struct config *config)
 {
 	const struct node_config *a = config_get_present_node(config, 0),
 				 *b = config_get_present_node(config, 1);
 
-	return config->arbiters && !config_has_quorum_disk(config) &&
-	       config->takeover == TAKEOVER_LEASE && config_count_nodes(config) == 2 &&
-	       !a->witness && !b->witness && a->votes > 0 && a->votes == b->votes;
+	return !config_has_quorum_disk(config) && config->takeover == TAKEOVER_LEASE &&
+	       config_count_nodes(config) == 2 && !a->witness && !b->witness && a->votes > 0 &&
+	       a->votes == b->votes;
+}
+
+bool config_has_arbiter(const struct config *config)
+{
+	return config->arbiters && !config->manual_mode && is_plain_pair(config);
+}
+
+bool config_is_manual_mode(const struct config *config)
+{
+	return config->manual_mode && is_plain_pair(config);
 }
 
 bool config_pings_arbiter(const struct config *config)

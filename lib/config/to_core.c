@@ -291,6 +291,7 @@ void config_to_core(const struct config *config, uint8_t self, struct core_confi
 	ret->takeover = (uint8_t)config->takeover;
 	ret->arbiter = config_has_arbiter(config);
 	ret->pings_arbiter = config_pings_arbiter(config);
+	ret->manual_mode = config_is_manual_mode(config);
 	if (config_has_quorum_disk(config))
 		ret->disk_timeout_us = config->quorum_disk.timeout_us;
 	ret->probes = config->kernel_support != KERNEL_SUPPORT_OFF;

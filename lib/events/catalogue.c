@@ -296,6 +296,9 @@ static const struct event_info catalogue[] = {
 	 "an administrator has forced quorum on {origin}, and confirmed that these nodes are off: "
 	 "{0nodes}{text}. {1?They cannot have continued without it|Commands that only they know "
 	 "are lost}"},
+	{EVENT_VOTE_MOVED, EVENT_NOTICE, "vote-moved", {NULL},
+	 "in manual mode the vote follows the groups, so {node} has it now and can continue "
+	 "alone{text}"},
 	/* ---- fencing and the watchdog (docs/design/fencing.md) ---- */
 	{EVENT_FENCE_REQUESTED, EVENT_WARNING, "fence-requested",
 	 {"node that fences", "reason: 0 group failover, 1 even split",

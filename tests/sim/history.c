@@ -406,6 +406,7 @@ static void check_cluster_record(struct world *w, const struct node *n,
 	content = hash64_u64(hash64_u64(content, record->config_generation), record->config_hash);
 	content = hash64_u64(content, (uint64_t)record->site_term << 8 | record->site);
 	content = hash64_u64(content, (uint64_t)record->voters << 32 | record->next_voters);
+	content = hash64_u64(content, record->start_needs_all);
 	check_record_unique(w, n, r.object, &record->version, content);
 	if (cmp <= 0)
 		return;

@@ -41,7 +41,8 @@ static const char usage[] =
 	"  --offload        offload the heartbeats of idle daemons; combines with other options\n"
 	"  --regroup        votes, nodes and takeover change all the time\n"
 	"  --departures     all nodes but one leave; combines with others\n"
-	"  --cuts           only sets of cuts between nodes that are well; 1 to 378: all of three\n"
+	"  --manual         two nodes in manual mode; combines with others\n"
+	"  --cuts            only sets of cuts between nodes that are well; 1 to 378: all of three\n"
 	"  --two            two nodes with an arbiter; 1 to 448: all sets of cuts\n"
 	"  --disk           two or four nodes with a quorum disk; 1 to 320: all sets of cuts\n"
 	"  --volumes        replicated volumes, on two nodes each\n"
@@ -130,6 +131,7 @@ enum {
 	OPTION_OFFLOAD,
 	OPTION_MEMBER_CHANGE,
 	OPTION_DEPARTURES,
+	OPTION_MANUAL,
 	OPTION_CUTS,
 	OPTION_TWO,
 	OPTION_DISK,
@@ -170,6 +172,7 @@ static const struct option long_options[] = {
 	{"offload", no_argument, NULL, OPTION_OFFLOAD},
 	{"regroup", no_argument, NULL, OPTION_MEMBER_CHANGE},
 	{"departures", no_argument, NULL, OPTION_DEPARTURES},
+	{"manual", no_argument, NULL, OPTION_MANUAL},
 	{"cuts", no_argument, NULL, OPTION_CUTS},
 	{"two", no_argument, NULL, OPTION_TWO},
 	{"disk", no_argument, NULL, OPTION_DISK},
@@ -201,6 +204,7 @@ static bool *flag_for_option(struct options *o, int option)
 	       : option == OPTION_REACH		? &o->schedule.client_links
 	       : option == OPTION_OFFLOAD	? &o->schedule.offload
 	       : option == OPTION_DEPARTURES	? &o->schedule.departures
+	       : option == OPTION_MANUAL	? &o->schedule.manual_mode
 	       : option == OPTION_LYING		? &o->schedule.miswired
 	       : option == OPTION_STORAGE	? &o->schedule.storage_fencing
 	       : option == OPTION_MEMBER_CHANGE ? &o->schedule.member_changes

@@ -789,6 +789,18 @@ static bool needs_admin_again(const struct world *w)
 	return false;
 }
 
+/* A command can wait behind a slow disk, and take effect after the faults have ended. */
+static bool has_queued_command(const struct world *w)
+{
+	for (size_t i = 0; i < w->n_commands; i++) {
+		const struct node *n = &w->node[w->command[i].node];
+
+		if (w->command[i].awaiting_reply && n->core && w->command[i].run_id == n->run_id)
+			return true;
+	}
+	return false;
+}
+
 static void check_recovery(struct world *w)
 {
 	char reason[200] = "";
@@ -800,7 +812,8 @@ static void check_recovery(struct world *w)
 	}
 	w->quarantine_seen = w->quarantine_seen || recovery_quarantined_nodes(w);
 	if (!w->recovered) {
-		track_recovery_progress(w, done, reason);
+		if (!done || !has_queued_command(w))
+			track_recovery_progress(w, done, reason);
 		return;
 	}
 	if (done)
@@ -845,6 +858,7 @@ void recovery_periodic_check(struct world *w)
 	partitions_check_service(w);
 	sim_arbiter_check_service(w);
 	sim_qdisk_check_service(w);
+	sim_voters_replace_owner(w);
 	if (w->on_check)
 		w->on_check(w);
 	if (w->faults_over)

@@ -127,7 +127,7 @@ static void gen_nodes(struct schedule *s, struct rng *rng, const struct schedule
 	bool weighted = rng_chance(rng, 150);
 	unsigned int witnesses = 0;
 
-	c->n_nodes = gen_node_count(rng, options);
+	c->n_nodes = options->manual_mode ? 2 : gen_node_count(rng, options);
 	if (c->n_nodes > 2 && (rng_chance(rng, 300) || options->far_witness))
 		witnesses = 1 + (unsigned int)rng_below(rng, (c->n_nodes - 1U) / 2);
 	for (unsigned int i = 0; i < c->n_nodes; i++) {
@@ -135,7 +135,9 @@ static void gen_nodes(struct schedule *s, struct rng *rng, const struct schedule
 		c->nodes[i].votes = weighted ? (uint32_t)rng_range(rng, 0, 3) : 1;
 		c->nodes[i].hosts = i + witnesses < c->n_nodes;
 	}
-	if (weighted || c->n_nodes == 2)
+	if (options->manual_mode)
+		c->nodes[0].votes = c->nodes[1].votes = 1;
+	else if (weighted || c->n_nodes == 2)
 		c->nodes[rng_below(rng, c->n_nodes)].votes += 1;
 	/* A witness may have any node ID, so it can also become the coordinator. */
 	if (witnesses && rng_chance(rng, 400)) {
@@ -463,6 +465,9 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 	gen_groups(ret, &rng);
 	ret->started_at_boot = options->enabled;
 	gen_timing(ret, &rng);
+	ret->config.manual_mode = options->manual_mode;
+	if (options->manual_mode)
+		ret->config.takeover = TAKEOVER_LEASE;
 	gen_resource_times(ret, &rng);
 	gen_clocks_and_boot_times(ret, &rng);
 	gen_background_noise(ret, &rng, options->calm);
@@ -493,13 +498,13 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 		schedule_add_daemon_kills(ret);
 	if (!options->sites)
 		schedule_add_disk_replacements(ret);
-	if (!options->kernel && !options->sites)
+	if (!options->kernel && !options->sites && !options->manual_mode)
 		schedule_add_fencing(ret, options->fence);
 	schedule_add_miswired_devices(ret, options->miswired);
 	if (options->storage_fencing)
 		schedule_use_storage_fencing(ret);
-	if (options->disk ||
-	    (options->volumes && ret->config.n_nodes % 2 == 0 && options->seed % 4 == 0))
+	if (options->disk || (options->volumes && !options->manual_mode &&
+			      ret->config.n_nodes % 2 == 0 && options->seed % 4 == 0))
 		schedule_add_qdisk(ret);
 	if (options->volumes)
 		schedule_add_volumes(ret, options->databases);

@@ -296,6 +296,7 @@ struct schedule_options {
 	bool offload;	      /* heartbeat offload: tests/sim/stall_gen.c */
 	bool member_changes;  /* votes and nodes change: tests/sim/member_change.c */
 	bool departures;      /* nodes leave one after the other: tests/sim/voters.c */
+	bool manual_mode;     /* two nodes without a tie-breaker: tests/sim/voters.c */
 	bool fence;	      /* only clusters with fence devices, and faults that need them */
 	bool miswired;	      /* with `fence`: some devices are miswired */
 	bool storage_fencing; /* with `fence`: the devices cut off storage */

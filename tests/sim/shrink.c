@@ -169,6 +169,7 @@ char *shrink_format_options(const struct schedule_options *options, char *buf, s
 		{"isolated", options->isolated},
 		{"parking", options->parking},
 		{"departures", options->departures},
+		{"manual", options->manual_mode},
 		{"reach", options->client_links},
 		{"offload", options->offload},
 		{"clones", options->clones},

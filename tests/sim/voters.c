@@ -142,6 +142,8 @@ bool sim_voters_must_outlast_departure(const struct world *w, const struct node 
 
 bool sim_voters_await_restoration(const struct world *w)
 {
+	if (w->s->config.manual_mode)
+		return false;
 	for (unsigned int i = 0; i < w->n_nodes; i++)
 		if (!is_present(w, i))
 			return false;
@@ -170,7 +172,7 @@ static bool is_voter_missing(const struct world *w)
 	if (!(w->s->absent & ~present) ||
 	    (!w->s->last_node && !cluster_has_reduced_voters(&newest)))
 		return false;
-	return !is_majority_of(w, present, newest.voters) ||
+	return newest.start_needs_all || !is_majority_of(w, present, newest.voters) ||
 	       !is_majority_of(w, present, newest.next_voters);
 }
 
@@ -185,28 +187,59 @@ static void power_off_lost_nodes(struct world *w)
 	}
 }
 
+static bool has_lease(const struct world *w, const struct node *n)
+{
+	struct core_self_info self;
+
+	core_get_self_info(n->core, (ha_time){node_local_time(n, w->now)}, &self);
+	return self.lease_valid;
+}
+
+static void force_quorum(struct world *w, uint8_t node)
+{
+	const struct sim_command force = {
+		.node = node,
+		.kind = REQUEST_FORCE_QUORUM,
+		.target = node,
+		.ratio = 1, /* accepts a loss of data */
+		.value = world_calendar_time(w),
+	};
+
+	command_issue(w, &force);
+}
+
+/* Such a node would have to be kept off until it reaches its peer, and nothing does that (V20). */
+static bool could_start_alone(const struct world *w, const struct node *n)
+{
+	return node_mask_has(w->ever_left, 1U - n->id) && !n->disk.cluster.start_needs_all;
+}
+
+void sim_voters_replace_owner(struct world *w)
+{
+	if (!w->s->config.manual_mode || w->faults_over || w->now < w->next_replacement)
+		return;
+	for (uint8_t i = 0; i < 2; i++) {
+		const struct node *n = &w->node[i], *peer = &w->node[1 - i];
+
+		if (!n->core || node_is_stalled(n) || has_lease(w, n) || peer->up ||
+		    could_start_alone(w, peer))
+			continue;
+		force_quorum(w, i);
+		w->next_replacement = w->now + 3 * w->s->config.timeout_us;
+	}
+}
+
 bool sim_voters_admin_repair(struct world *w)
 {
 	if (!is_voter_missing(w) || w->now < w->repair_at + 4 * w->s->config.timeout_us)
 		return false;
 	for (uint8_t i = 0; i < w->n_nodes; i++) {
-		const struct sim_command force = {
-			.node = i,
-			.kind = REQUEST_FORCE_QUORUM,
-			.target = i,
-			.ratio = 1, /* accepts a loss of data */
-			.value = world_calendar_time(w),
-		};
-		struct core_self_info self;
-
 		if (!is_present(w, i) || !w->s->config.nodes[i].hosts || !world_node_votes(w, i))
 			continue;
-		core_get_self_info(w->node[i].core, (ha_time){node_local_time(&w->node[i], w->now)},
-				   &self);
-		if (self.lease_valid)
+		if (has_lease(w, &w->node[i]))
 			return false;
 		power_off_lost_nodes(w);
-		command_issue(w, &force);
+		force_quorum(w, i);
 		return true;
 	}
 	return false;
@@ -217,6 +250,8 @@ void sim_voters_on_logged_event(struct world *w, const struct event *e)
 	unsigned int i;
 
 	w->stats.voters_reduced += e->id == EVENT_VOTERS_REDUCED;
+	if (e->id == EVENT_AGENT_STOPPED)
+		w->ever_left |= node_bit(e->node);
 	if (e->id != EVENT_QUORUM_FORCED)
 		return;
 	w->stats.quorums_forced++;

@@ -342,6 +342,8 @@ struct world {
 	bool steady;
 	bool quarantine_seen;
 	bool absent_nodes_returned; /* with schedule.last_node */
+	node_mask ever_left;	    /* nodes that have stopped cleanly at some time */
+	uint64_t next_replacement;  /* earliest time for sim_voters_replace_owner() to act again */
 	uint64_t retry_us;	    /* longest retry delay of a failed group (G20) */
 	node_mask lost;		    /* nodes that have power but will never rejoin */
 	uint64_t n_configs;	    /* configurations generated so far */
@@ -615,6 +617,8 @@ bool sim_voters_must_outlast_departure(const struct world *w, const struct node 
 bool sim_voters_await_restoration(const struct world *w);
 /* Forces a quorum if a voter is gone for good. Returns true if the administrator has acted. */
 bool sim_voters_admin_repair(struct world *w);
+/* In manual mode, forces a quorum while the peer is off, even though the faults continue. */
+void sim_voters_replace_owner(struct world *w);
 void sim_voters_on_logged_event(struct world *w, const struct event *e);
 /* Boots the nodes that were off during a forced quorum. Returns true if there were any. */
 bool sim_voters_bring_nodes_back(struct world *w);

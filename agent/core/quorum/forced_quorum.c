@@ -12,7 +12,8 @@ bool forced_quorum_may_lack_records(const struct core *c)
 	node_mask intact = local_hb(c)->proposed & ~state_loss_affected_nodes(c);
 
 	return c->desired.cluster.may_lack_records || local_hb(c)->never_joined ||
-	       votes_has_tie_breaker(c) || votes_could_be_majority(c, votes_all_nodes(c) & ~intact);
+	       c->cfg.manual_mode || votes_await_all_nodes(c) || votes_has_tie_breaker(c) ||
+	       votes_could_be_majority(c, votes_all_nodes(c) & ~intact);
 }
 
 /*
@@ -104,6 +105,8 @@ uint8_t forced_quorum_handle_request(struct core *c, const struct request *r)
 		return code;
 	record->may_lack_records = forced_quorum_may_lack_records(c);
 	record->voters = record->next_voters = node_bit(c->self);
+	record->start_needs_all = c->cfg.manual_mode;
+	c->quorum.has_joined = true;
 	/* No other node uses this range of epochs, and it is above all that they can have used. */
 	c->membership.highest_epoch = split_next_private_epoch(c, r->value);
 	record->version = (struct record_version){c->membership.highest_epoch, 1};

@@ -33,7 +33,7 @@ bool voters_may_reduce_to(const struct core *c, node_mask staying)
 	return (staying & votes_voting_nodes(c)) && !votes_has_tie_breaker(c) &&
 	       !c->desired.cluster.changes_members && all_nodes_support_reduction(c) &&
 	       replicas_records_are_current(c) && records_durability(c) != DURABLE_FAILED &&
-	       can_keep_a_group_running(c, staying);
+	       (c->cfg.manual_mode || can_keep_a_group_running(c, staying));
 }
 
 static node_mask members_with_current_lease(const struct core *c)
@@ -66,11 +66,55 @@ static node_mask leaving_members(const struct core *c)
 	return nodes;
 }
 
+/* ---- which voter is wanted in manual mode (V18) ---- */
+
+static bool follows_groups(const struct core *c)
+{
+	return c->cfg.manual_mode && !c->desired.cluster.changes_members;
+}
+
+/* A group with replicas outweighs all others, because its writes need the vote (U4a). */
+static unsigned int weigh_owned_groups(const struct core *c, unsigned int node)
+{
+	unsigned int weight = 0;
+
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+		weight += c->desired.groups[g].owner == node;
+	for (uint8_t v = 0; v < c->cfg.n_volumes; v++) {
+		uint16_t resource = c->cfg.volumes[v].resource;
+
+		if (resource != UINT16_MAX &&
+		    c->desired.groups[c->cfg.resources[resource].group].owner == node)
+			weight += GROUPS_MAX;
+	}
+	return weight;
+}
+
+static node_mask choose_deciding_node(const struct core *c, node_mask staying)
+{
+	node_mask voters = c->desired.cluster.voters, best = 0;
+	unsigned int n, best_rank = 0;
+
+	node_mask_for_each (n, staying) {
+		/* Between equal nodes, the vote stays where it is. */
+		unsigned int rank = 2 * weigh_owned_groups(c, n) + node_mask_has(voters, n);
+
+		if (!best || rank > best_rank) {
+			best = node_bit(n);
+			best_rank = rank;
+		}
+	}
+	/* A node whose grants do not arrive in time would stop the groups of both (L21). */
+	return voters_may_reduce_to(c, best & members_with_current_lease(c)) ? best : voters;
+}
+
 static node_mask choose_voters(const struct core *c)
 {
 	node_mask voters = c->desired.cluster.voters;
 	node_mask staying = local_hb(c)->installed.members & ~leaving_members(c);
 
+	if (follows_groups(c))
+		return choose_deciding_node(c, staying);
 	if (may_restore_all_voters(c, staying))
 		return 0;
 	if (votes_is_majority_of(c, staying, voters) || !leaving_members(c) ||
@@ -103,11 +147,15 @@ static void write_voters(struct core *c, node_mask voters, node_mask next_voters
 {
 	struct cluster_desired *record = &c->desired.cluster;
 
-	if (voters != record->voters)
+	if (voters && voters != record->voters && c->cfg.manual_mode)
+		core_log(c, EVENT_VOTE_MOVED, (uint8_t)node_mask_first(voters));
+	else if (voters != record->voters)
 		core_log(c, voters ? EVENT_VOTERS_REDUCED : EVENT_VOTERS_RESTORED, NODE_NONE,
 			 voters ?: votes_voting_nodes(c), voters ? leaving_members(c) : 0);
 	record->voters = voters;
 	record->next_voters = next_voters;
+	record->start_needs_all = cluster_has_reduced_voters(record) &&
+				  (c->cfg.manual_mode || record->start_needs_all);
 	record->version = records_next_version(c);
 	records_on_desired_change(c);
 }
@@ -164,13 +212,33 @@ static void end_uncertainty(struct core *c)
 	records_on_desired_change(c);
 }
 
+/* Only a clean departure of its peer lets a node start alone, and only until the peer is back. */
+static void update_start_rule(struct core *c)
+{
+	struct cluster_desired *record = &c->desired.cluster;
+	unsigned int peer = core_pair_peer(c);
+	bool needs_all = true;
+	ha_time at;
+
+	if (node_mask_has(absent_nodes(c), peer))
+		needs_all =
+			record->start_needs_all && down_get_confirmation(c, peer, &at) != DOWN_LEFT;
+	if (!cluster_has_reduced_voters(record) || needs_all == record->start_needs_all)
+		return;
+	record->start_needs_all = needs_all;
+	record->version = records_next_version(c);
+	records_on_desired_change(c);
+}
+
 void voters_update_record(struct core *c)
 {
 	const struct cluster_desired *record = &c->desired.cluster;
 	node_mask wanted = choose_voters(c);
-	bool reduces = wanted && wanted != record->voters;
+	bool reduces = wanted && wanted != record->voters && !follows_groups(c);
 
 	end_uncertainty(c);
+	if (c->cfg.manual_mode)
+		update_start_rule(c);
 	if (!reduces)
 		c->quorum.departure_since = HA_TIME_ZERO;
 	else if (!c->quorum.departure_since.us)

@@ -137,6 +137,11 @@ bool votes_is_half_with_disk_lock(const struct core *c, node_mask mask)
 	       qdisk_lock_is_held(c, votes_all_nodes(c) & ~mask);
 }
 
+bool votes_await_all_nodes(const struct core *c)
+{
+	return c->desired.cluster.start_needs_all && !c->quorum.has_joined;
+}
+
 /*
  * Returns whether `mask` has a quorum. Besides a majority, half of the votes is enough in three
  * cases: every voter of the other half is confirmed down (X9), this node holds the quorum disk lock
@@ -144,6 +149,8 @@ bool votes_is_half_with_disk_lock(const struct core *c, node_mask mask)
  */
 bool votes_is_quorate(const struct core *c, node_mask mask)
 {
+	if (votes_await_all_nodes(c))
+		return !(votes_voting_nodes(c) & ~mask);
 	return votes_is_majority(c, mask) ||
 	       (mask == node_bit(c->self) && arbiter_gives_quorum(c)) ||
 	       (votes_is_fencing_split(c, mask) &&

@@ -52,6 +52,7 @@ static void serialize_config_header(struct codec *c, struct core_config *config)
 	codec_u8(c, &config->takeover);
 	codec_bool(c, &config->arbiter);
 	codec_bool(c, &config->pings_arbiter);
+	codec_bool(c, &config->manual_mode);
 	codec_bool(c, &config->site);
 	codec_bool(c, &config->site_odd);
 	(void)check_count_limit(c, config->n_nodes, NODES_MAX);
