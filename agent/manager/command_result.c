@@ -241,7 +241,7 @@ static _Noreturn void fail_with_config_not_ready(const struct request_context *r
 	struct core_cluster_info info;
 
 	core_get_cluster_info(req->core, req->now, &info);
-	if (cluster_has_reduced_voters(&info.desired))
+	if (cluster_has_reduced_voters(&info.desired) && !req->health->manual_mode)
 		fail_exit(
 			code,
 			"configuration: the nodes and votes cannot change until a majority of the "

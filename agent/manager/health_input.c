@@ -670,6 +670,7 @@ void health_input_collect(const struct request_context *req)
 	collect_arbiter_health(req);
 	facts->takeover_fence = req->config->takeover == TAKEOVER_FENCE;
 	facts->fence_tie = config_fencing_breaks_tie(req->config);
+	facts->manual_mode = config_is_manual_mode(req->config);
 	for (uint8_t n = 0; n < facts->n_nodes; n++) {
 		collect_node_health(req, n, self);
 		facts->nodes[n].lost_state = node_mask_has(self->lost_state, n);

@@ -147,10 +147,12 @@ static void edit_create_volume(struct config_job *change, struct config *config)
 		return;
 	check_new_volume_name(config, name);
 	if (config_has_arbiter(config))
-		fail_exit("no-device",
-			  "an arbiter alone cannot prevent split brain on a volume. Add a third "
-			  "node with 'holdfast node add'; a small machine is sufficient, and no "
-			  "downtime is required. For alternatives, see holdfast-two-nodes(7)");
+		fail_exit(
+			"no-device",
+			"an arbiter alone cannot prevent split brain on a volume. Add a third "
+			"node with 'holdfast node add'; a small machine is sufficient, and no "
+			"downtime is required. For fencing, a quorum disk or the manual mode, see "
+			"holdfast-two-nodes(7)");
 	if (!config->storage.volume_group)
 		fail_exit("no-device",
 			  "the cluster has no storage for volumes. Specify an LVM volume group "

@@ -189,6 +189,16 @@ static void add_object_settings_to_status(struct cli *cli, json_t *status,
 	}
 }
 
+static bool is_in_manual_mode(const json_t *status)
+{
+	const json_t *problem;
+
+	field_each (problem, field_get_object(status, "verdict"), "problems")
+		if (field_equals(problem, "code", "manual-mode"))
+			return true;
+	return false;
+}
+
 /* Prints suggestions for making a healthy cluster more fault-tolerant. */
 static void print_protection_advice(FILE *out, const json_t *status)
 {
@@ -204,8 +214,12 @@ static void print_protection_advice(FILE *out, const json_t *status)
 
 	if (json_array_size(field_get_array(status, "nodes")) < 2)
 		return;
-	if (!arbiter && !fencing && strcmp(watchdog, "off") == 0)
+	if (is_in_manual_mode(status)) {
+		programs = "fencing, a third node or a quorum disk";
+		purpose = " (needed for automatic failover)";
+	} else if (!arbiter && !fencing && strcmp(watchdog, "off") == 0) {
 		programs = "fencing or a watchdog";
+	}
 	if (!link && !programs)
 		return;
 	fprintf(out, "  for full protection, add %s%s%s%s\n",

@@ -617,6 +617,22 @@ static unsigned int count_configured_nodes(const struct health_input *input)
 	return count;
 }
 
+/* Returns false unless both nodes are members, and the other one could replace the voter (V18). */
+static bool check_manual_mode(const struct health_input *input, struct health_report *report)
+{
+	char voter[HEALTH_NAMES_SIZE], other[HEALTH_NAMES_SIZE];
+	node_mask others = input->view.members & ~input->voters;
+
+	if (!input->manual_mode || !input->voters || !others)
+		return false;
+	health_add(report, PROBLEM_MANUAL_MODE, "",
+		   "manual mode: if node %s fails, all groups stay down until you confirm that it "
+		   "is off\nIn that case, run on %s: holdfast cluster force-quorum",
+		   health_format_node_names(input, input->voters, voter),
+		   health_format_node_names(input, others, other));
+	return true;
+}
+
 static void check_quorum_redundancy(const struct health_input *input, struct health_report *report)
 {
 	/* Every vote is present, so only the configuration is at fault. */
@@ -632,10 +648,10 @@ static void check_quorum_redundancy(const struct health_input *input, struct hea
 	if (input->arbiter) {
 		check_shared_mac(input, report);
 		check_arbiter_replies(input, report);
-	} else if (check_unreachable_members(input, report)) {
+	} else if (check_unreachable_members(input, report) || check_manual_mode(input, report)) {
 		return;
 	}
-	if (input->voters)
+	if (input->voters && !input->manual_mode)
 		health_add(report, PROBLEM_VOTERS_REDUCED, "",
 			   "only the votes of %s count until a majority of the nodes is back",
 			   health_format_node_names(input, input->voters, names));
@@ -732,6 +748,9 @@ char *health_format_outage_cause(const struct health_input *input, const struct 
 	if (p->waits_for < input->n_groups)
 		(void)snprintf(text, HEALTH_TEXT_SIZE, "it would wait for group %s",
 			       input->groups[p->waits_for].name);
+	else if (p->outage == OUTAGE_NO_MAJORITY && input->manual_mode)
+		(void)snprintf(text, HEALTH_TEXT_SIZE,
+			       "manual mode needs holdfast cluster force-quorum");
 	else
 		(void)snprintf(text, HEALTH_TEXT_SIZE, "%s",
 			       causes[p->outage]

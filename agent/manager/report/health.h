@@ -267,6 +267,7 @@ struct health_input {
 	bool suspended;	   /* The cluster is in maintenance mode. */
 	/* Fencing is configured for takeovers, or as the tie-breaker. */
 	bool takeover_fence, fence_tie;
+	bool manual_mode; /* Only an administrator can replace the node that has the vote (V18). */
 	/* State of the arbiters, which are the tie-breaker of a two-node cluster (A1). */
 	bool arbiter; /* At least one arbiter is configured. */
 	/* Name of the other node if this node is waiting for it (A12); otherwise NULL. */

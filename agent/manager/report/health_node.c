@@ -345,6 +345,16 @@ static void describe_no_quorum(const struct health_input *input, char text[HEALT
 			      input->arbiter_silent, input->arbiter_silent);
 	else if (describe_missing_qdisk_vote(input, text))
 		return;
+	else if (input->manual_mode && input->voters && !node_mask_has(input->voters, input->self))
+		health_format(
+			text,
+			"no quorum: %s may still be running the groups, and manual mode never "
+			"takes over by itself\nStart %s, or repair the network",
+			health_format_node_names(input, input->voters, names), names);
+	else if (input->awaits_all_nodes)
+		health_format(text,
+			      "no quorum: this node has just started, and the other node may have "
+			      "replaced it meanwhile\nStart the other node, or repair the network");
 	else if (input->voters && !node_mask_has(input->voters, input->self))
 		health_format(
 			text,
@@ -378,7 +388,7 @@ static void check_absent_voters(const struct health_input *input, struct health_
 			absent |= node_bit(n);
 	/* With an arbiter or fencing as the tie-breaker, `fence confirm` is the way out. */
 	if (!absent || input->quorate || input->elsewhere || input->arbiter ||
-	    2 * present > input->votes_total ||
+	    (2 * present > input->votes_total && !input->awaits_all_nodes) ||
 	    (input->fence_tie && 2 * present == input->votes_total))
 		return;
 	health_add(report, PROBLEM_VOTERS_ABSENT, "",
