@@ -208,6 +208,12 @@ static const struct cli_option cutover_options[] = {
 	{0},
 };
 
+static const struct cli_option node_remove_options[] = {
+	{"manual-mode", 0, NULL, "accept that the two remaining nodes fail over only on command"},
+	YES_OPTION,
+	{0},
+};
+
 static const struct cli_option service_add_options[] = {
 	{"address", 0, "IP", "floating IP of the service, such as 10.0.0.100/24"},
 	{"data", 0, "DIRS", "also move these directories to the storage of the group"},
@@ -225,6 +231,8 @@ static const struct cli_option service_add_options[] = {
 	{"no-isolate", 0, NULL, "protect the service by the watchdog or fencing alone"},
 	{"no-restart", 0, NULL, "adopt a running instance without testing its start"},
 	{"clone", 0, NULL, "run a stateless service on all nodes, and move only its address"},
+	{"manual-mode", 0, NULL,
+	 "on two machines: fail over only on command, and not by the arbiter"},
 	{"dry-run", 0, NULL, "check all nodes and show the plan without changing anything"},
 	{"timeout", 0, "TIME", "stop waiting for the start after TIME (default 5m)"},
 	YES_OPTION,
@@ -584,7 +592,7 @@ const struct cli_command cli_commands[] = {
 	{"node remove", "NODE", 1, 1, "remove a node from the cluster",
 	 "The node's groups move to other nodes first. If the node is unreachable, you must first "
 	 "confirm that it is powered off.",
-	 yes_options, cli_node_remove, NULL},
+	 node_remove_options, cli_node_remove, NULL},
 	{"node replace", "NODE", 1, 1, "replace a lost node with a new machine",
 	 "Prints the command to run on the new machine, which may have another name and other "
 	 "addresses. The old machine must stay off.",

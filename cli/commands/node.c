@@ -186,6 +186,8 @@ enum cli_exit cli_node_remove(struct cli *cli, const struct cli_args *args)
 	fd = file_create_memfd("without", text, strlen(text));
 	if (fd < 0)
 		cli_fail_exit(cli, CLI_FAILED, "Error", "%s", strerror(-fd));
+	if (field_get_bool(reply, "needs_manual_mode"))
+		confirm_manual_mode(cli, args);
 	if (present && !cli_has_option(args, "yes"))
 		(void)confirm_print_group_impact(cli, status, name, "leave");
 	confirm_unless_yes(cli, args, "Remove node %s", name);

@@ -32,8 +32,8 @@
 #define CLONE_OFFER                                                                       \
 	"With only an arbiter, both nodes could run the service at once. A stateless\n"   \
 	"service can run on both nodes as a clone, so that only the address moves. For\n" \
-	"any other service, add a witness first: run 'holdfast node add' here, and\n"     \
-	"'holdfast join --witness' on a third machine.\n"
+	"any other service, set up fencing, a witness or a quorum disk first, or add\n"   \
+	"--manual-mode to do without automatic failover: holdfast-two-nodes(7).\n"
 
 static void parse_unit_name(struct cli *cli, const char *name, char ret[static SERVICE_UNIT_SIZE])
 {
@@ -199,6 +199,10 @@ static void print_plan(const struct service *s, FILE *out)
 			"While it can write to a network file system, a takeover needs fencing.\n");
 	if (json_array_size(s->plan.nodes) < 2)
 		text_printf(out, "No other node can take it over.\n");
+	else if (s->plan.is_manual)
+		text_printf(
+			out,
+			"Manual mode: if its node fails, run 'holdfast cluster force-quorum' on the other one.\n");
 	else
 		text_printf(out, "A failover takes about %s%s%s.\n",
 			    text_duration(s->plan.failover_us),
@@ -273,6 +277,7 @@ static void read_add_options(struct service *s, const struct cli_args *args)
 	s->request.mount_point = s->mount_point ?: "";
 	s->request.isolate = isolate;
 	s->request.clone = clone;
+	s->request.manual_mode = cli_has_option(args, "manual-mode");
 	if (cli_has_option(args, "check"))
 		read_check_option(s, cli_option_value(args, "check"));
 	service_read_local_data_option(s, cli_option_value(args, "local-data"));
@@ -294,6 +299,30 @@ static enum cli_exit accept_local_directories(struct service *s, bool dry_run)
 	return CLI_OK;
 }
 
+/* Continues as if the manual mode were on. It is turned on only after all checks and questions. */
+static void plan_in_manual_mode(struct service *s, const struct cli_args *args)
+{
+	confirm_manual_mode(s->cli, args);
+	s->arbiter_text = s->old_text;
+	s->old_text = s->plan.text;
+	service_make_plan(s, "add-service");
+}
+
+/* The tie-breaker changes by itself, because the nodes must switch one after the other (J7). */
+static void enter_manual_mode(struct service *s)
+{
+	if (!service_is_config_active(s->cli, s->arbiter_text))
+		cli_fail_exit(s->cli, CLI_FAILED, "Conflict",
+			      "the configuration has changed meanwhile. Repeat this command");
+	if (!service_apply_text(s->cli, s->old_text, NULL, PRINT_ON_FAILURE))
+		cli_fail_exit(s->cli, s->cli->failure ?: CLI_FAILED, "NotApplied",
+			      "the manual mode was not confirmed. Check: holdfast status");
+	text_printf(cli_progress_stream(s->cli),
+		    "The cluster is in manual mode now, even if the next steps fail.\n");
+	s->old_text = config_fetch_text(s->cli);
+	service_make_compatible_plan(s, "add-service");
+}
+
 enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 {
 	struct service s = service_new(cli);
@@ -303,6 +332,8 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 	read_add_options(&s, args);
 	service_resolve_units(&s, begin_command(&s, args));
 	service_make_plan(&s, "add-service");
+	if (s.plan.needs_manual_mode)
+		plan_in_manual_mode(&s, args);
 	if (s.plan.only_accepts)
 		return accept_local_directories(&s, cli_has_option(args, "dry-run"));
 	if (s.migration) {
@@ -338,6 +369,8 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 		confirm_unless_yes(cli, args, "Add and restart %s", s.unit);
 	else if (preparations || (s.joins_group && cli->interactive))
 		confirm_unless_yes(cli, args, "Add %s", s.unit);
+	if (s.arbiter_text)
+		enter_manual_mode(&s);
 	service_carry_out_plan(&s);
 	service_print_untested_start(&s, out);
 	if (cli->json)

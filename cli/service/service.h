@@ -40,8 +40,10 @@ struct service {
 	struct resolution resolved;
 	const json_t *omitted_timers; /* that a plan has removed from resolved.units, or NULL */
 	const char *old_text;	      /* the configuration from which the plan was made */
-	const char *new_text;	      /* the configuration with the service; NULL before that */
-	const char *mount_point;      /* of --mount-point, or NULL */
+	/* The active configuration while `old_text` has a manual mode that is not yet on, or NULL. */
+	const char *arbiter_text;
+	const char *new_text;	 /* the configuration with the service; NULL before that */
+	const char *mount_point; /* of --mount-point, or NULL */
 	struct plan_request request;
 	struct plan plan;
 	struct health_check check; /* the protocol and port of --check, if present */

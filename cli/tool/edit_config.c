@@ -36,6 +36,19 @@ int edit_parse_config(const char *text, struct config **ret, char errmsg[ERRMSG_
 	return r;
 }
 
+char *edit_enable_manual_mode(const char *text)
+{
+	_cleanup_free_ char *next =
+		config_text_replace_cluster_key(text, "manual_mode", "manual_mode = true; ");
+	char errmsg[ERRMSG_SIZE];
+	struct config *config = NULL;
+	bool applies = next && edit_parse_config(next, &config, errmsg) >= 0 &&
+		       config_is_manual_mode(config);
+
+	(void)config_free(config);
+	return applies ? TAKE_PTR(next) : NULL;
+}
+
 static bool has_replica_on_node(const struct volume_config *volume, int node)
 {
 	return node >= 0 && memchr(volume->nodes, node, volume->n_nodes);
@@ -107,6 +120,23 @@ static char *drop_purged_volumes(const char *text, const struct config *config, 
 	return check_alloc(config_replace_managed_part(text, managed));
 }
 
+/* Turns the manual mode on if the remaining nodes need it, and returns whether it did so. */
+static bool fall_back_to_manual_mode(char **text)
+{
+	char errmsg[ERRMSG_SIZE];
+	struct config *config = NULL;
+	char *manual = edit_parse_config(*text, &config, errmsg) < 0
+			       ? edit_enable_manual_mode(*text)
+			       : NULL;
+
+	(void)config_free(config);
+	if (!manual)
+		return false;
+	free(*text);
+	*text = manual;
+	return true;
+}
+
 /* Returns the configuration text with node `name` removed, or NULL with a message in `errmsg`. */
 static char *remove_node_from_config(const char *text, const char *name, json_t *reply,
 				     char errmsg[ERRMSG_SIZE])
@@ -124,6 +154,8 @@ static char *remove_node_from_config(const char *text, const char *name, json_t 
 		next = config_text_remove_node(rest, name);
 	}
 	(void)json_object_set_new(reply, "purged", purged);
+	(void)json_object_set_new(reply, "needs_manual_mode",
+				  json_boolean(next && fall_back_to_manual_mode(&next)));
 	if (volume)
 		format_move_replica_first_error(from, volume, name, errmsg);
 	else if (!from || (next && edit_parse_config(next, &to, problem) < 0))

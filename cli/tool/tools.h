@@ -49,6 +49,8 @@ int config_diff_main(int argc, char **argv);
  * {"text": TEXT} with that node removed from the configuration.
  */
 int edit_remove_node_main(int argc, char **argv);
+/* Returns `text` in manual mode (V18), or NULL if that is not valid for it. The caller frees it. */
+char *edit_enable_manual_mode(const char *text);
 /*
  * The subcommand `storage` reads {"text": TEXT, "storage": "GROUP" or "GROUP/POOL"}, and prints the
  * configuration with that LVM volume group as the storage for volumes. The result is "" if the

@@ -250,8 +250,8 @@ def test_first_watchdog_service_needs_no_cluster_stop(use_cluster):
 def test_pair_is_offered_a_clone_or_a_witness(use_cluster):
     c = use_cluster(Services(3)).up().create_cluster(PAIR, ['n1', 'n2'])
     c.install_unit()
-    c.refuses(f'{ADD} --isolate', 'holdfast join --witness')
-    c.refuses(f'{ADD} --yes', 'holdfast join --witness', 'add --clone', status=64)
+    c.refuses(f'{ADD} --isolate --yes', '(?s)BMCs.*join --witness.*add --manual-mode', status=64)
+    c.refuses(f'{ADD} --yes', 'a witness', '--manual-mode', 'add --clone', status=64)
     c.run('n1', f'{ADD} --check http://127.0.0.1:8080/')  # the terminal answers the question
     for node in 'n1', 'n2':
         c.expect_answer(f'10.0.0.{node[1]}:8080', node)

@@ -120,12 +120,12 @@ TEST(timer_that_was_not_named_does_not_prevent_isolation)
 
 TEST(service_that_must_run_only_once_needs_more_than_an_arbiter)
 {
-	static const char *const refused[] = {ADDRESS ", 'isolate': true", ADDRESS ", " DISK,
-					      ADDRESS ", " DISK ", 'clone': true",
-					      ADDRESS ", 'binds': []", "'clone': false"};
+	static const char *const refused[] = {
+		ADDRESS ", 'isolate': true", ADDRESS ", " DISK, ADDRESS ", " DISK ", 'clone': true",
+		ADDRESS ", 'binds': []",     "'clone': false",	ADDRESS ", 'manual_mode': true"};
 
 	EACH (fields, refused)
-		assert_has(plan("add-service", WITH_ARBITER, *fields), "NeedsWitness");
+		assert_has(plan("add-service", WITH_ARBITER, *fields), "manual_mode = true;");
 	assert_has(plan("add-service", WITH_ARBITER, ADDRESS ", 'clone': true"), "clone = true;");
 }
 

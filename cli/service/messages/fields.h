@@ -318,6 +318,7 @@ FIELD(plan_request, TEXT, mount_point)
 FIELD(plan_request, TEXT, url) /* of --check */
 FIELD(plan_request, FLAG, isolate)
 FIELD(plan_request, FLAG, clone)
+FIELD(plan_request, FLAG, manual_mode)
 FIELD(plan_request, TEXT, not_isolated_because) /* leaves out best-effort isolation (K26) */
 FIELD(plan_request, FLAG, read_only_shares)
 FIELD(plan_request, FLAG, delay_needs_parking) /* A node has version 0.10.0. */
@@ -366,6 +367,9 @@ FIELD(plan, FLAG, isolated)
 FIELD(plan, FLAG, best_effort) /* The isolation only serves parking (K26). */
 FIELD(plan, FLAG, needs_isolation) /* The cluster allows only this plan, which needs consent. */
 FIELD(plan, FLAG, needs_clone) /* likewise */
+/* The plan has only `text`, which turns the manual mode on. The service is planned from that. */
+FIELD(plan, FLAG, needs_manual_mode)
+FIELD(plan, FLAG, is_manual) /* The cluster is in manual mode with this plan. */
 FIELD(plan, FLAG, waits_for_watchdog)
 FIELD(plan, NUMBER, failover_us)
 FIELD(plan, NUMBER, failover_delay_us)

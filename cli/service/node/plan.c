@@ -512,6 +512,7 @@ static void describe_failover(const struct config *config, uint16_t group, struc
 	plan->failover_us =
 		(json_int_t)config_group_takeover_time(config, group, &times).typical_us;
 	plan->waits_for_watchdog = config_watchdog_enforces(config);
+	plan->is_manual = config_is_manual_mode(config);
 	if (!config_find_delay_obstacle(config, group))
 		plan->failover_delay_us = (json_int_t)config->groups[group].failover_delay_us;
 	plan->tolerated_pause_us =
@@ -892,12 +893,35 @@ static void check_new_units(const struct service *s)
 		       "a service can have at most %d units. Use holdfast config edit", UNITS_MAX);
 }
 
+/* With an arbiter, both nodes could run the service at once, which only a clone tolerates (A1). */
+static bool needs_manual_mode(const struct service *s, bool is_protected)
+{
+	return config_has_arbiter(s->config) &&
+	       (s->in.manual_mode || moves_data(s) ||
+		(!is_protected && (s->in.isolate || *s->in.disk || !*s->in.address)));
+}
+
+static struct plan plan_manual_mode(const struct service *s)
+{
+	_cleanup_free_ char *text = edit_enable_manual_mode(s->in.text);
+
+	if (!text)
+		refuse("NeedsWitness",
+		       "with only an arbiter, both nodes could run %s at once. Set up fencing, a "
+		       "witness or a quorum disk, or add manual_mode = true to the section cluster: "
+		       "holdfast config edit",
+		       s->in.unit);
+	return (struct plan){.text = message_keep_text(text), .needs_manual_mode = true};
+}
+
 static struct plan plan_addition(struct service *s)
 {
 	const struct resource_config *existing = find_unit(s->config, s->in.unit);
 	bool arbiter = config_has_arbiter(s->config);
 	struct plan plan;
 
+	if (needs_manual_mode(s, existing))
+		return plan_manual_mode(s);
 	if (existing || s->in.isolate)
 		omit_optional_timers(s);
 	if (existing && moves_data(s))
@@ -906,12 +930,6 @@ static struct plan plan_addition(struct service *s)
 		return plan_acceptance(s, existing);
 	name_storage(s);
 	check_new_units(s);
-	if (arbiter && (s->in.isolate || *s->in.disk || moves_data(s) || !*s->in.address))
-		refuse("NeedsWitness",
-		       "with only an arbiter, both nodes could run %s at once. Add a witness "
-		       "first: run 'holdfast node add' here, and 'holdfast join --witness' on a "
-		       "third machine",
-		       s->in.unit);
 	if (s->in.isolate)
 		return plan_mode(s, MODE_ISOLATE);
 	if (s->in.clone)
