@@ -513,6 +513,8 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 		schedule_add_clones(ret);
 	if (options->departures)
 		schedule_add_departures(ret);
+	else if (options->manual_mode)
+		schedule_add_replacement(ret);
 	for (size_t i = 0; i < ret->n_faults; i++) {
 		struct fault *f = &ret->faults[i];
 

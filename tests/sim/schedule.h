@@ -322,6 +322,8 @@ void schedule_add_member_changes(struct schedule *s);
 void schedule_limit_takeover_changes(struct schedule *s);
 /* Adds departures down to one node, and moves the other faults between them. */
 void schedule_add_departures(struct schedule *s);
+/* In manual mode, may keep a node off until it is replaced, and then boots it without contact. */
+void schedule_add_replacement(struct schedule *s);
 void schedule_add_disk_replacements(struct schedule *s);
 void schedule_add_daemon_kills(struct schedule *s);
 /* Turns all fence devices into ones that cut off storage, and makes owners fail repeatedly. */

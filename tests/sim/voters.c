@@ -7,9 +7,10 @@
 
 #include <stdlib.h>
 
-#define DEPARTURE_STREAM 122
-#define ROUNDS_MAX	 3
-#define DEPARTURES_MAX	 6 /* in one round */
+#define DEPARTURE_STREAM   122
+#define REPLACEMENT_STREAM 123
+#define ROUNDS_MAX	   3
+#define DEPARTURES_MAX	   6 /* in one round */
 
 /* ---- the schedule ---- */
 
@@ -78,6 +79,31 @@ void schedule_add_departures(struct schedule *s)
 		s->n_faults--;
 	if (rng_chance(&rng, 250))
 		leave_only_one_host(s, &rng);
+}
+
+static void add_fault(struct schedule *s, uint8_t type, uint8_t node, uint64_t from, uint64_t to)
+{
+	s->faults[s->n_faults++] = (struct fault){.at_us = from,
+						  .duration_us = to - from,
+						  .type = type,
+						  .node = node,
+						  .link = LINKS_MAX};
+}
+
+void schedule_add_replacement(struct schedule *s)
+{
+	struct rng rng = rng_make(s->seed, REPLACEMENT_STREAM);
+	uint64_t gap = 12 * s->config.timeout_us + s->config.startup_wait_us;
+	uint64_t at = s->faults_end_us + gap;
+	uint8_t node = (uint8_t)rng_below(&rng, 2);
+
+	if (s->n_faults + 3 > FAULTS_MAX || rng_chance(&rng, 500))
+		return;
+	if (rng_chance(&rng, 500)) /* The peer has missed the last writes. */
+		add_fault(s, FAULT_CRASH_NODE, 1 - node, at, at + 2 * gap);
+	add_fault(s, FAULT_CRASH_NODE, node, at + rng_range(&rng, 1, gap), at + 4 * gap);
+	add_fault(s, FAULT_CUT_INBOUND, node, at + 3 * gap, at + 6 * gap);
+	s->faults_end_us = at + 6 * gap;
 }
 
 /* ---- what the checks need to know ---- */
