@@ -120,6 +120,9 @@ bool state_loss_peer_is_unaware(struct core *c, uint8_t node, const struct heart
 	if (h->never_joined && p->last_seen && !p->never_joined &&
 	    (records_newest_epoch(c) || h->desired_digest != local_hb(c)->desired_digest))
 		return true;
+	/* A delayed heartbeat must not make us ignore the incarnation that we already echo. */
+	if (!h->never_joined && h->incarnation < p->last_seen)
+		return false;
 	if (p->never_joined != h->never_joined)
 		core_set_pending(c, TODO_PERSIST);
 	p->never_joined = h->never_joined;

@@ -610,7 +610,7 @@ static void install_view_if_accepted(struct core *c)
 		return;
 	local_hb(c)->installed = local_hb(c)->accepted;
 	c->membership.installed_at = c->now;
-	c->quorum.has_joined = true;
+	c->quorum.has_had_view = true;
 	if (!previous.epoch)
 		c->membership.quorate_since = c->now;
 	c->fencing.needed = 0;
