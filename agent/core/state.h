@@ -1000,7 +1000,8 @@ struct core_quorum_state {
 	node_mask admin_confirmed;
 	/* On the coordinator: since when a departure has called for fewer voters (V13), or ZERO. */
 	ha_time departure_since;
-	bool has_joined; /* This incarnation has installed a view, or was given a quorum (V19). */
+	/* This incarnation has installed a view, or was given a quorum by force (V19). */
+	bool has_had_view;
 };
 
 /* Two nodes with an arbiter as their tiebreaker (A1 to A9). */

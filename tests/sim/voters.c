@@ -166,9 +166,25 @@ bool sim_voters_must_outlast_departure(const struct world *w, const struct node 
 	return owns && votes;
 }
 
+/* Such a record needs a promotion if a replica was rolled back, and V12 waits for that. */
+static bool is_volume_record_in_doubt(const struct world *w)
+{
+	uint8_t id = world_find_coordinator(w);
+	struct core_volume_info info;
+
+	for (uint8_t v = 0; id < w->n_nodes && w->node[id].core && v < w->s->config.n_volumes;
+	     v++) {
+		core_get_volume_info(w->node[id].core, v, &info);
+		for (unsigned int i = 0; info.maybe_stale && i < w->n_nodes; i++)
+			if (info.on[i].replica_state == REPLICA_ROLLED_BACK)
+				return true;
+	}
+	return false;
+}
+
 bool sim_voters_await_restoration(const struct world *w)
 {
-	if (w->s->config.manual_mode)
+	if (w->s->config.manual_mode || is_volume_record_in_doubt(w))
 		return false;
 	for (unsigned int i = 0; i < w->n_nodes; i++)
 		if (!is_present(w, i))

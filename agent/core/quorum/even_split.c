@@ -116,7 +116,7 @@ void split_reset_state(struct core *c)
 {
 	c->quorum.discounted = c->quorum.synced_peers = c->quorum.admin_confirmed =
 		c->replicas.known_peers = 0;
-	c->quorum.has_joined = false;
+	c->quorum.has_had_view = false;
 }
 
 /*

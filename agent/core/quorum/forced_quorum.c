@@ -106,7 +106,7 @@ uint8_t forced_quorum_handle_request(struct core *c, const struct request *r)
 	record->may_lack_records = forced_quorum_may_lack_records(c);
 	record->voters = record->next_voters = node_bit(c->self);
 	record->start_needs_all = c->cfg.manual_mode;
-	c->quorum.has_joined = true;
+	c->quorum.has_had_view = true;
 	/* No other node uses this range of epochs, and it is above all that they can have used. */
 	c->membership.highest_epoch = split_next_private_epoch(c, r->value);
 	record->version = (struct record_version){c->membership.highest_epoch, 1};

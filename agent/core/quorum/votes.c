@@ -139,7 +139,7 @@ bool votes_is_half_with_disk_lock(const struct core *c, node_mask mask)
 
 bool votes_await_all_nodes(const struct core *c)
 {
-	return c->desired.cluster.start_needs_all && !c->quorum.has_joined;
+	return c->desired.cluster.start_needs_all && !c->quorum.has_had_view;
 }
 
 /*
