@@ -517,7 +517,7 @@ static void print_waiting(const struct service *s, FILE *out)
 		return;
 	if (*obstacle)
 		text_printf(out, "A loss of quorum restarts the service, because %s.\n", obstacle);
-	if (json_array_size(s->plan.nodes) < 2)
+	if (json_array_size(s->plan.nodes) < 2 || s->plan.is_manual)
 		return;
 	text_printf(out, "With the start of the service, a failover takes about %s.\n",
 		    text_duration(s->plan.failover_us + s->request.start_us));
