@@ -5,6 +5,7 @@ vm1 and vm2 have the replicas, and vm3 is a witness. They share one network, and
 watchdogs nor fencing. All timers are those that `setup` and `service add` choose.
 """
 import contextlib
+import functools
 import os
 import pathlib
 import random
@@ -41,42 +42,46 @@ def in_parallel(function, machines):
         return list(pool.map(function, machines))
 
 
+def prepare(i):
+    """Starts MariaDB, unless the machine is the witness."""
+    unused = 'smbd nmbd mariadb' if i == WITNESS else 'smbd nmbd'
+    # `setup` would use every network that it finds.
+    guest(i, f'systemctl disable --now {unused}; ip addr flush eth1; ip addr flush eth2')
+    if i != WITNESS:
+        guest(i, PREPARE)
+
+
 def boot(machines):
-    """Boots the machines, and starts MariaDB on those that are not the witness."""
-
-    def prepare(i):
-        unused = 'smbd nmbd mariadb' if i == WITNESS else 'smbd nmbd'
-        # `setup` would use every network that it finds.
-        guest(i, f'systemctl disable --now {unused}; ip addr flush eth1; ip addr flush eth2')
-        if i != WITNESS:
-            guest(i, PREPARE)
-
     build = f'{HERE}/build-image', '--if-needed'
     subprocess.run(build, env={**os.environ, 'MORE': PACKAGES}, check=True)
     lab.up(len(machines), 'san=0', 'data=1G', 'mem=512')
     in_parallel(prepare, machines)
 
 
-def create_cluster(package):
-    def install(i):
-        lab.put(i, package, '/root/holdfast.deb')
-        guest(i, 'dpkg -i /root/holdfast.deb')
+def install(i, package):
+    lab.put(i, package, '/root/holdfast.deb')
+    guest(i, 'dpkg -i /root/holdfast.deb')
 
-    def join(i, count, options):
+
+def invite(command, *joiners):
+    """Runs `command` on vm1, while the machines in `joiners` join with the codes that it prints."""
+
+    def join(count, i):
         def find_invitations():
             return JOIN.findall(guest(1, 'cat /root/said', check=False))[count:]
 
         address, code = wait('a join code', find_invitations)[0]
-        guest(i, f'echo {code} | holdfast join {address} --yes {options}')
+        guest(i, f'echo {code} | holdfast join {address} --yes' + ' --witness' * (i == WITNESS))
 
-    in_parallel(install, ALL)
-    setup = 'holdfast setup --nodes 3 --cluster front --ip none --yes | tee /root/said'
-    steps = (
-        lambda: guest(1, f'set -o pipefail; {setup}'),
-        lambda: join(2, 0, ''),
-        lambda: join(WITNESS, 1, '--witness'),
-    )
+    guest(1, 'rm -f /root/said')
+    steps = [functools.partial(join, count, i) for count, i in enumerate(joiners)]
+    steps.append(lambda: guest(1, f'set -o pipefail; {command} | tee /root/said'))
     in_parallel(lambda step: step(), steps)
+
+
+def create_cluster(package):
+    in_parallel(lambda i: install(i, package), ALL)
+    invite('holdfast setup --nodes 3 --cluster front --ip none --yes', 2, WITNESS)
     wait('the cluster', is_healthy)
 
 
