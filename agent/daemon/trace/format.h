@@ -10,7 +10,7 @@
 #include "agent/daemon/trace/trace.h"
 #include "lib/util/codec.h"
 
-#define TRACE_MAGIC	   "HFtraceQ"
+#define TRACE_MAGIC	   "HFtraceR"
 #define TRACE_HEADER_BYTES 5 /* an entry's header: its kind and the length of its body */
 /* maximum entry size; the largest configuration needs 110 KiB */
 #define TRACE_ENTRY_MAX (160 * 1024)
