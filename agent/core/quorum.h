@@ -78,6 +78,8 @@ bool votes_is_majority_of(const struct core *c, node_mask mask, node_mask voters
 bool votes_is_majority(const struct core *c, node_mask mask);
 /* Whether `mask` is a majority of either set, and so for a node that is a step behind or ahead. */
 bool votes_could_be_majority(const struct core *c, node_mask mask);
+/* Whether a majority of the configured votes needs every node that has one, as with two nodes. */
+bool votes_majority_needs_all(const struct core *c);
 /* Whether an arbiter, fencing or a quorum disk is configured to decide even splits. */
 bool votes_has_tie_breaker(const struct core *c);
 /* Whether this node must meet all others first, because they may have replaced it (V19). */

@@ -55,6 +55,7 @@ CAMPAIGNS = {
     'departures-volumes': Campaign('--departures --volumes', 'DEPARTURE_RUNS', 1000, 10, 500),
     'departures-parking': Campaign('--departures --parking', 'DEPARTURE_RUNS', 1000, 5, 500),
     'manual': Campaign('--manual', 'DEPARTURE_RUNS', 1000, 10, 500),
+    'manual-kernel': Campaign('--manual --kernel', 'DEPARTURE_RUNS', 1000, 5, 500),
     'manual-volumes': Campaign('--manual --volumes --parking', 'DEPARTURE_RUNS', 1000, 10, 500),
     'manual-departures': Campaign('--manual --departures --volumes', 'DEPARTURE_RUNS', 1000, 5, 500),
     'fence': Campaign('--fence', 'FENCE_RUNS', 500, 20, 250),

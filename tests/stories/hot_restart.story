@@ -18,6 +18,19 @@ story a daemon can be absent for two seconds on any node without any effect
 		$n.incarnation = life; $n.view.epoch = epoch; starts = 0; n_stopped = 0
 		no event NODE_UNREACHABLE VIEW_INSTALLED NODE_RESTARTED
 
+story in manual mode, a daemon can be absent on the node without the vote too (V14)
+	for n in n0 n1
+		cluster of 2; configure manual_mode=yes; boot with kernels and a stall timeout of 5s
+		settle; n1.cluster.desired.voters = {n0}; clear events
+		kill -9 $n; wait 2s; resume $n; during 1s n0 holds the group; n1 is leased
+		no event NODE_UNREACHABLE LEASE_EXPIRED
+
+story the kernel ignores grants while a majority of the configured votes could lack a voter (V14)
+	3 nodes that may stall for 5s; power off n2; the kernel of n2 answers nothing; wait 1s
+	not (kernels().node[n0].votes_total & KERNEL_VOTES_IGNORED)
+	n1 leaves; wait 1s; n0.cluster.desired.voters = {n0}
+	(kernels().node[n0].votes_total & KERNEL_VOTES_IGNORED)
+
 story the pause of a hot restart is not reported as an overload, but a later stall is
 	3 nodes that may stall for 5s; kill -9 n0; wait 2s
 	resume n0; wait 1s; event LEASE_KEPT; no event AGENT_STALLED

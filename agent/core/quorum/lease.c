@@ -494,8 +494,9 @@ static ha_time lease_end_for_datapath(const struct core *c)
 static void publish_lease_change(struct core *c)
 {
 	uint64_t installed = local_hb(c)->installed.epoch;
-	/* The kernel counts the configured votes (V14). */
-	bool daemon_only = cluster_has_reduced_voters(&c->desired.cluster);
+	/* The kernel counts the configured votes, and their majority may lack a voter (V14). */
+	bool daemon_only =
+		cluster_has_reduced_voters(&c->desired.cluster) && !votes_majority_needs_all(c);
 
 	if (c->lease.reported.until.us == lease_end_for_datapath(c).us &&
 	    c->lease.reported.number == c->lease.number &&

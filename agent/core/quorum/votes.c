@@ -61,6 +61,17 @@ bool votes_could_be_majority(const struct core *c, node_mask mask)
 	       votes_is_majority_of(c, mask, c->desired.cluster.next_voters);
 }
 
+bool votes_majority_needs_all(const struct core *c)
+{
+	node_mask voting = votes_voting_nodes(c);
+	unsigned int n;
+
+	node_mask_for_each (n, voting)
+		if (votes_is_majority_of(c, voting & ~node_bit(n), 0))
+			return false;
+	return true;
+}
+
 bool votes_has_tie_breaker(const struct core *c)
 {
 	return c->cfg.arbiter || c->cfg.fence_tie || c->cfg.disk_timeout_us;
