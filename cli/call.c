@@ -288,6 +288,16 @@ json_t *call_get_status(struct cli *cli)
 	return json_is_object(status) ? json_incref(status) : NULL;
 }
 
+bool call_status_has_problem(const json_t *status, const char *code)
+{
+	const json_t *problem;
+
+	field_each (problem, field_get_object(status, "verdict"), "problems")
+		if (field_equals(problem, "code", code))
+			return true;
+	return false;
+}
+
 json_t *call_get_display_status(struct cli *cli, FILE *notice)
 {
 	json_t *status =

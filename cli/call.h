@@ -41,6 +41,8 @@ enum cli_exit call_and_print_pairing_key(struct cli *cli, const char *method, js
 					 uint64_t timeout_us, const char *next);
 /* Returns the Status object, which the caller owns. */
 json_t *call_get_status(struct cli *cli);
+/* Returns whether the verdict has a problem with this code (docs/problems.md). */
+bool call_status_has_problem(const json_t *status, const char *code);
 /*
  * Returns the cluster status for display. It is read from the manager's status socket if possible,
  * and otherwise from the agent chosen by call_redirect_to_member(). If `notice` is NULL, the local

@@ -189,16 +189,6 @@ static void add_object_settings_to_status(struct cli *cli, json_t *status,
 	}
 }
 
-static bool is_in_manual_mode(const json_t *status)
-{
-	const json_t *problem;
-
-	field_each (problem, field_get_object(status, "verdict"), "problems")
-		if (field_equals(problem, "code", "manual-mode"))
-			return true;
-	return false;
-}
-
 /* Prints suggestions for making a healthy cluster more fault-tolerant. */
 static void print_protection_advice(FILE *out, const json_t *status)
 {
@@ -214,7 +204,7 @@ static void print_protection_advice(FILE *out, const json_t *status)
 
 	if (json_array_size(field_get_array(status, "nodes")) < 2)
 		return;
-	if (is_in_manual_mode(status)) {
+	if (call_status_has_problem(status, "manual-mode")) {
 		programs = "fencing, a third node or a quorum disk";
 		purpose = " (needed for automatic failover)";
 	} else if (!arbiter && !fencing && strcmp(watchdog, "off") == 0) {
