@@ -42,6 +42,7 @@ def test_pair_gives_up_its_arbiter_for_a_service(use_cluster):
 
     c.die('n2')
     assert 'cluster force-quorum' in wait_problem(c, 'n1', 'voters-absent')['remedy']
+    assert 'force-quorum' in c.run('n1', 'holdfast fence confirm n2 --i-checked-that-it-is-off')
     assert not c.main_pid('n1')
     c.run('n1', FORCE_QUORUM)
     c.expect_answer(ADDRESS, 'n1')
@@ -88,3 +89,58 @@ def test_dead_witness_is_removed(use_cluster):
     c.wait_members('n2', ['n2'])
     c.run('n2', 'systemctl restart holdfast')
     c.wait('a start without the node that has left', lambda: c.main_pid('n2'))
+
+
+@pytest.fixture
+def pair(use_cluster):
+    c = use_cluster(Services(3)).up().create_cluster(PAIR, ['n1', 'n2'])
+    c.write('n1', '/root/new', PAIR.replace('arbiter =', 'manual_mode = true; arbiter ='))
+    c.run('n1', 'holdfast config apply new --yes')
+    wait_voters(c, 'n2', ['n1'])
+    return c
+
+
+def test_routine_work(pair):
+    c = pair
+    starts = count_starts(c, 'n1')
+    for node in 'n1', 'n2':
+        c.run(node, 'holdfastd --hand-over')
+    c.wait_members('n1', ['n1', 'n2'])
+    assert count_starts(c, 'n1') == starts
+    for method in 'move', 'node':
+        c.wait_for('n1', f'holdfast drill web --by {method} --yes')
+    assert 'would stay down' in c.run('n1', 'holdfast drill web --by manual --yes', status=1)
+    c.run('n1', 'holdfast cluster stop --yes --wait; holdfast cluster start --wait')
+    c.wait('the group', lambda: c.group('n1', 'web')['status'] == 'Online')
+
+
+@pytest.mark.parametrize('owner', ['n1', 'n2'])
+def test_lost_machine_is_reinstalled(pair, owner):
+    c = pair
+    c.run('n1', f'holdfast group move web {owner} --wait')
+    wait_voters(c, 'n1', [owner])
+    c.run('n2', 'systemctl disable holdfast')
+    c.die('n2')
+    if owner == 'n2':
+        wait_problem(c, 'n1', 'voters-absent')
+        c.run('n1', FORCE_QUORUM)
+    c.wait_members('n1', ['n1'])
+    c.wait_group('n1', 'web', current=['n1'])
+    c.boot('n2')
+    c.run('n2', 'rm -r /etc/holdfast/* /var/lib/holdfast/*')
+    starts = count_starts(c, 'n1')
+    join(c, 'holdfast node replace n2', 'n2', 'holdfast join 10.0.0.1/7413')
+    c.wait_members('n2', ['n1', 'n2'])
+    assert count_starts(c, 'n1') == starts
+    c.run('n1', 'holdfast group move web n2 --wait')
+    wait_voters(c, 'n1', ['n2'])
+
+
+def test_lost_standby_is_replaced_under_another_name(pair):
+    c = pair
+    c.die('n2')
+    c.wait_members('n1', ['n1'])
+    c.run('n1', 'holdfast fence confirm n2 --i-checked-that-it-is-off')
+    join(c, 'holdfast node replace n2', 'n3', 'holdfast join 10.0.0.1/7413')
+    c.wait_for('n1', 'holdfast group move web n3 --wait')
+    wait_voters(c, 'n1', ['n3'])
