@@ -38,3 +38,21 @@ story that replica is not current if its node had left
 story two reachable replicas need no consent, because they settle the question (U11b)
 	a volume on 5 nodes; boot all; wait 3s; g0 is online on n0; power off all; boot n0 n1; wait 1s
 	n1 forces quorum -> ACCEPTED; wait 1s; g0 is online on n0; no event VOLUME_STALE_PROMOTED
+
+# A failed stop lets the owner install a view, but take no lease in it.
+story a view from before the forced quorum does not prove a record to be the newest
+	for owner in n0 n1
+		a volume on 5 nodes; boot all; wait 3s; n0 submits GROUP_MOVE of g0 on $owner; wait 1s
+		g0 on $owner; set stuck[$owner]={r1}; isolate $owner; wait 1s; reconnect $owner; wait 1s
+		power off n2 n3 n4; the replicas disconnect; wait 1s
+		$owner.view.members = {n0,n1,n2,n3,n4}; not $owner is leased
+		set force=yes lose[n0][n1]=yes; n0 submits FORCE_QUORUM for n0 with value=1800000000
+		wait 5ms; n0.view.members != {n0,n1,n2,n3,n4}; set lose[n0][n1]=no; wait 1s
+		n0.view.members = {n0,n1}; n0.cluster.desired.may_lack_records
+
+story with a quorum disk, the doubt of a forced quorum ends when all nodes are back
+	a volume on 2 nodes; configure disk_timeout_us=100ms stall_timeout_us=100ms
+	boot all; wait 3s; g0 is online on n0; power off all; the replicas disconnect
+	set disk_cut[n1]=yes; boot n1; wait 1s; set force=yes; n1 forces quorum -> ACCEPTED; wait 1s
+	n1 lacks the data; set disk_cut[n1]=no; boot n0; wait 3s
+	not g0 nowhere; n1.cluster.desired.voters = 0

@@ -509,7 +509,8 @@ static bool is_epoch_reserved_on_qdisk(const struct core *c, const struct view *
 
 /*
  * Returns the epoch of the newest view that one of `members` still has installed
- * (docs/design/volumes.md, U11).
+ * (docs/design/volumes.md, U11). A view from before a forced quorum does not count, because the
+ * absent nodes may have replaced it (V17).
  */
 static uint64_t newest_installed_epoch(const struct core *c, node_mask members)
 {
@@ -520,6 +521,8 @@ static uint64_t newest_installed_epoch(const struct core *c, node_mask members)
 		if (c->peers[n].header.installed.epoch > epoch)
 			epoch = c->peers[n].header.installed.epoch;
 	}
+	if (c->desired.cluster.may_lack_records && epoch < c->desired.cluster.version.epoch)
+		return 0;
 	return epoch;
 }
 

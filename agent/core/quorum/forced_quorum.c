@@ -103,6 +103,9 @@ uint8_t forced_quorum_handle_request(struct core *c, const struct request *r)
 
 	if (code != REPLY_ACCEPTED)
 		return code;
+	/* An old view would now give this node a lease, although its records may be stale. */
+	if (!c->lease.valid)
+		lease_terminate(c);
 	record->may_lack_records = forced_quorum_may_lack_records(c);
 	record->voters = record->next_voters = node_bit(c->self);
 	record->start_needs_all = c->cfg.manual_mode;

@@ -110,14 +110,17 @@ void replicas_mark_records_stale(struct core *c)
  * the record has been rewritten in a view that this node joined after losing its state.
  *
  * With a quorum disk, a member also copies the coordinator's mark, so that the mark survives if the
- * member later continues alone.
+ * member later continues alone. After a forced quorum the cluster record keeps the doubt, and only
+ * unmarked copies can end it (V17).
  */
 void replicas_update_staleness(struct core *c)
 {
+	bool copies_mark = c->cfg.disk_timeout_us && !c->desired.cluster.may_lack_records;
+
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++) {
 		uint64_t *stale_before = &c->replicas.entries[v].maybe_stale_before;
 
-		if (!*stale_before && c->cfg.disk_timeout_us && replicas_record_maybe_stale(c, v)) {
+		if (!*stale_before && copies_mark && replicas_record_maybe_stale(c, v)) {
 			*stale_before = local_hb(c)->installed.epoch;
 			core_set_pending(c, TODO_PERSIST);
 		}
