@@ -6,6 +6,7 @@ client. What should run follows from the administrator's own notes. Holdfast's s
 compared with those two.
 """
 import dataclasses
+import math
 import typing
 
 from admin_rigs import ADDED, HOSTS
@@ -13,6 +14,7 @@ from admin_rigs import ADDED, HOSTS
 SECOND = 1000000
 FRESH_US = SECOND // 2  # A service runs if its last write or reply is at most this old.
 QUEUED_US = SECOND // 10  # A record that takes longer to arrive has waited in a queue.
+ABORT_AFTER_US = 10 * SECOND  # WatchdogSec is 30 s, and the last ping can be 15 s old.
 CERTAIN, POSSIBLE = 'certain', 'possible'
 
 
@@ -156,6 +158,20 @@ class Outage:
     # In a partition of two nodes, either node may be the one that continues.
     is_symmetric: bool = False
     is_planned: bool = False
+
+
+@dataclasses.dataclass
+class Freeze:
+    """A time during which the run has suspended a daemon. systemd aborts a daemon that stays
+    suspended for WatchdogSec, which is no crash."""
+
+    node: str
+    pid: int
+    since: int
+    until: float = math.inf
+
+    def excuses(self, time):
+        return self.since + ABORT_AFTER_US <= time <= self.until + SECOND
 
 
 class Notes:

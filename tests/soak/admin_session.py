@@ -21,6 +21,7 @@ STABLE_TIME = 0.25  # for how many seconds the oracles must be satisfied after a
 SETTLE_LIMIT = 30  # seconds; a failover takes at most 8 s, or twice that with extended timeouts
 COMMAND_LIMIT = 45
 CRASH = re.compile(r'holdfast.*(code=dumped|status=\d+/(SEGV|ABRT|BUS|ILL|FPE))')
+ABORT = re.compile(r'\[ *([\d.]+)\] .*holdfast\.service: Main process exited, .*/ABRT')
 
 
 class Unchecked:
@@ -39,6 +40,7 @@ class Session:
         self.edit = None  # (node, the original text, the pid of its daemon) for an unapplied edit
         self.address_checked = lib.Watch.now()
         self.joined = dict.fromkeys(rig.names, 0)  # node -> when it joined with an empty event log
+        self.freezes = []
         self.counts = collections.Counter()  # for the summary
         self.unwanted_at = []  # times at which a command may have kept the floating IP stopped
         self.alerts = self.predictions = self.redundancy = Unchecked()  # see admin_runs.py
@@ -180,11 +182,17 @@ class Session:
             if self.notes.maintenance(group) or self.notes.diverged
         }
 
+    def is_frozen_abort(self, crash):
+        return crash.endswith('SIGABRT') and any(
+            f'(pid {freeze.pid},' in crash and freeze.excuses(lib.Watch.now())
+            for freeze in self.freezes
+        )
+
     def observe(self, since=0):
         """Checks the safety properties, and returns what is running."""
         if self.rig.trouble:
             raise lib.Failure(self.rig.trouble[0])
-        if crashes := lib.take_crashes():
+        if crashes := [text for text in lib.take_crashes() if not self.is_frozen_abort(text)]:
             raise Violation('crash', '; '.join(crashes))
         if self.edit and self.rig.find_daemon(self.edit[0]) != self.edit[2]:
             self.notes.diverged = self.edit[0]
@@ -279,7 +287,11 @@ class Session:
     def check_crashes(self):
         """Reads the journals, which also show exceptions, and need no support by the kernel."""
         for node in self.rig.names:
+            freezes = [freeze for freeze in self.freezes if freeze.node == node]
             for line in self.rig.journal(node).splitlines():
+                abort = ABORT.match(line)
+                if abort and any(freeze.excuses(float(abort[1]) * SECOND) for freeze in freezes):
+                    continue
                 if any(sign.search(line) for sign in (CRASH, lib.CRASH_MESSAGE, lib.TRACEBACK)):
                     raise Violation('crash', line)
 

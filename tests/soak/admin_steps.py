@@ -10,7 +10,8 @@ import signal
 import types
 import typing
 
-from admin_oracles import CERTAIN, POSSIBLE, Violation, check_healthy
+import lib
+from admin_oracles import CERTAIN, POSSIBLE, Freeze, Violation, check_healthy
 from admin_rigs import ADDED, ADDED_ADDRESS, FENCE_TIMEOUT, MONITOR
 from machines import CONFIG
 
@@ -622,13 +623,16 @@ def cut_heartbeats(s, p):
 
 
 def hang(s, p, resume):
-    boots = s.rig.boots[p.node]
+    """The hang ends early if the node is reset, or systemd replaces the daemon."""
+    freeze = Freeze(p.node, s.rig.find_daemon(p.node), lib.Watch.now())
+    s.freezes.append(freeze)
 
     def end():
         resume()
+        freeze.until = lib.Watch.now()
         s.power_on(p.node, FENCE_TIMEOUT)
 
-    s.begin_outage(p.node, end, lambda: s.rig.boots[p.node] == boots)
+    s.begin_outage(p.node, end, lambda: s.rig.find_daemon(p.node) in (freeze.pid, None))
     repair_if_brief(s, p)
 
 

@@ -2,6 +2,7 @@
 """Checks the random administrator without a cluster: its oracles, its coverage and its shortening.
 """
 import contextlib
+import math
 import re
 import types
 from pathlib import Path
@@ -12,7 +13,8 @@ import pytest
 import admin_oracles as oracles
 import lib
 from admin_keys import EXCLUDED_KEYS, KEYS
-from admin_oracles import CERTAIN, POSSIBLE, Ledger, Notes, Observation, Outage, Violation
+from admin_oracles import CERTAIN, POSSIBLE, SECOND, Freeze, Ledger, Notes
+from admin_oracles import Observation, Outage, Violation
 from admin_outside import Arrival
 from admin_rigs import RIGS, select_resources
 from admin_runs import RIG_CYCLE, choose_kinds, random_steps, shorten
@@ -247,6 +249,23 @@ def test_repaired_cluster_must_be_healthy():
     oracles.check_healthy(make_statuses())
     with violates('not-healthy'):
         oracles.check_healthy(make_statuses('degraded'))
+
+
+@pytest.mark.parametrize(
+    'pid, name, since, until, is_excused',
+    [
+        (7, 'ABRT', -20, math.inf, True),
+        (8, 'ABRT', -20, math.inf, False),
+        (7, 'SEGV', -20, math.inf, False),
+        (7, 'ABRT', -1, math.inf, False),
+        (7, 'ABRT', -60, -30, False),
+    ],
+)
+def test_only_the_abort_of_a_frozen_daemon_is_no_crash(pid, name, since, until, is_excused):
+    now, session = lib.Watch.now(), Session(mock.MagicMock(names=['n1'], resources=RESOURCES), None)
+    session.freezes = [Freeze('n1', 7, now + since * SECOND, now + until * SECOND)]
+    crash = f'holdfastd (pid {pid}, "holdfastd") crashed with SIG{name}'
+    assert session.is_frozen_abort(crash) == is_excused
 
 
 # ---- The generator ----
