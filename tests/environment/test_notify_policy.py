@@ -223,3 +223,15 @@ def test_problem_keeps_its_id_and_mentions_the_move(n):
     first, resolved, second = (message for _, message in n.sent[1:])
     assert first.incident == resolved.incident != second.incident
     assert (first.details, second.details) == (['web failed over'], [])
+
+
+def test_problem_is_reported_again_by_a_node_that_has_missed_its_end(n):
+    n.problems = [record('node-lost', 'n4')]
+    assert n.run() == [('n1', 'problem')]
+    del n.running['n2'], n.running['n3']
+    n.problems = []
+    assert n.run() == [('n1', 'resolved')]
+    del n.running['n1']
+    n.members, n.problems = ['n2'], [record('node-lost', 'n4')]
+    n.start('n2')
+    assert n.run() == [('n2', 'problem')]
