@@ -234,7 +234,8 @@ class Machines(PoweredCluster):
         for node in self.names:
             self.wait_for(node, 'holdfast status')
 
-    def create_cluster(self, config, nodes=None):
+    def create_cluster(self, config, nodes=None, status=0):
+        """Starts the cluster, and waits until `holdfast status` exits with `status`."""
         self.run('n1', 'holdfast keygen /etc/holdfast/key')
         key = self.path('n1', '/etc/holdfast/key').read_bytes()
         for node in nodes or self.names:
@@ -243,7 +244,7 @@ class Machines(PoweredCluster):
             self.write(node, CONFIG, config)
             self.run(node, 'systemctl enable --now holdfast')
         for node in nodes or self.names:
-            self.wait_for(node, 'holdfast status')
+            self.wait_for(node, 'holdfast status', status)
         return self
 
     def add_watchdogs(self):

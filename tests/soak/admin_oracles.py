@@ -155,9 +155,11 @@ class Outage:
     repair: typing.Callable
     # Returns false once the cluster has ended the outage itself, for example by a power cycle.
     holds: typing.Callable
-    # In a partition of two nodes, either node may be the one that continues.
+    # In a partition of two nodes, either node may be the one that continues. In manual mode,
+    # neither may.
     is_symmetric: bool = False
     is_planned: bool = False
+    settings: tuple = ()  # those that the node may remember
 
 
 @dataclasses.dataclass
@@ -181,11 +183,13 @@ class Notes:
     and POSSIBLE if a command that sets or clears it has failed or was interrupted.
     """
 
-    def __init__(self, resources):
-        self.resources = resources
+    def __init__(self, resources, is_manual=False):
+        self.resources, self.is_manual = resources, is_manual
         self.groups = list(dict.fromkeys(resource.group for resource in resources.values()))
         self.settings = {}
         self.outage = None
+        self.second_outage = None  # leaves a single node of three, and is repaired first
+        self.is_forced = False  # whether an administrator has confirmed the absent nodes off
         self.owners = dict.fromkeys(self.groups, HOSTS[0])  # where each group ran last
         self.diverged = None  # a node whose daemon has started with an edited file
         self.unplugged = None  # a node whose client cable was pulled on purpose
@@ -195,6 +199,18 @@ class Notes:
 
     def subjects(self, kind):
         return [subject for other, subject in self.settings if other == kind]
+
+    def outages(self):
+        return [outage for outage in (self.outage, self.second_outage) if outage]
+
+    def absent_nodes(self):
+        return [outage.node for outage in self.outages()]
+
+    def may_have_the_only_vote(self, node):
+        """In manual mode, the vote follows the groups that run."""
+        return self.is_manual and any(
+            self.owners[group] == node or not self.must_run(group) for group in self.groups
+        )
 
     def maintenance(self, group):
         """Returns CERTAIN, POSSIBLE or None. Only a node's maintenance ends with a failover."""
@@ -207,11 +223,9 @@ class Notes:
 
     def usable_hosts(self):
         excluded = self.subjects('standby') + self.subjects('maintenance')
-        if self.outage:
-            if self.outage.is_symmetric and excluded:
-                return []
-            excluded.append(self.outage.node)
-        return [node for node in HOSTS if node not in excluded]
+        if self.outage and self.outage.is_symmetric and (excluded or self.is_manual):
+            return []
+        return [node for node in HOSTS if node not in excluded + self.absent_nodes()]
 
     def is_wanted(self, group):
         """Returns whether no part of the group may have been stopped on purpose."""
@@ -289,7 +303,7 @@ def check_status(notes, seen, statuses):
     is_excluded = is_out and any(
         notes.is_wanted(group) and not notes.maintenance(group) for group in notes.groups
     )
-    working = {node for node in statuses if node not in (outage and outage.node, notes.diverged)}
+    working = {node for node in statuses if node not in (*notes.absent_nodes(), notes.diverged)}
     if outage and outage.is_symmetric:
         working = set()
     for node, status in statuses.items():
@@ -315,10 +329,12 @@ def check_status(notes, seen, statuses):
 
 
 def check_healthy(statuses):
-    """Checks the verdict of a cluster in which everything has been repaired and undone."""
+    """Checks the verdict of a cluster in which everything has been repaired and undone. The manual
+    mode is always degraded."""
     for node, status in statuses.items():
         verdict = status['verdict']
-        if verdict['level'] != 'healthy':
+        codes = [problem['code'] for problem in verdict.get('problems', ())]
+        if verdict['level'] != 'healthy' and codes != ['manual-mode']:
             raise Violation('not-healthy', f'{node} says {verdict["level"]}: {verdict["reasons"]}')
 
 

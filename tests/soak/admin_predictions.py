@@ -95,8 +95,7 @@ class Predictions:
 
     def compare_once(self):
         notes = self.session.notes
-        absent = notes.outage and notes.outage.node
-        nodes = [node for node in self.rig.names if node != absent]
+        nodes = [node for node in self.rig.names if node not in notes.absent_nodes()]
         statuses = [self.query(node, 'status', 'verdict') for node in nodes]
         # A retry asks the same nodes, so that it cannot hide a node that is always wrong.
         asked = [nodes[(self.rounds + i) % len(nodes)] for i in range(3)]
@@ -170,8 +169,8 @@ FAILURES = ('crash', 'power', 'reboot', 'reboot')
 
 def is_predictable(s, _):
     """A second node may fail only if the first one is certain to stay away."""
-    outage = s.notes.outage
-    return not (s.edit or s.notes.subjects('failing') or outage and not outage.is_planned)
+    is_certain = not s.notes.second_outage and all(o.is_planned for o in s.notes.outages())
+    return is_certain and not (s.edit or s.notes.subjects('failing'))
 
 
 def power_on_all(s):

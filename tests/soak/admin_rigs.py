@@ -159,7 +159,7 @@ class Rig(RebootingMachines):
     hosts, excluded_actions = HOSTS, ()
     has_services = True
     has_watchdog = has_fencing = has_outside = has_optional_witness = is_arbiter_pair = False
-    parks = False
+    parks = is_manual = False
     cluster_keys = group_keys = service_keys = ''
     timing = 'detection_time = "500ms"; stall_timeout = "3s";'
 
@@ -248,7 +248,7 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
             self.path(node, '/etc/holdfast/scripts').mkdir()
             shutil.copy('/usr/bin/true', self.path(node, '/etc/holdfast/scripts/nothing'))
         self.replace_rejected_targets()
-        self.create_cluster(self.config_text())
+        self.create_cluster(self.config_text(), status=int(self.is_manual))
         self.start_watch(client=self.address('c', 0), address=ADDRESS)
 
     def replace_rejected_targets(self):
@@ -290,10 +290,13 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
         if lib.Watch.now() - since >= after * 1e6:
             self.press_power_button(node)
 
+    def erase_state(self, node):
+        shutil.rmtree(self.disk_path(node, '/var/lib/holdfast'), ignore_errors=True)
+
     def erase_holdfast(self, node):
         """Makes a node that is off look like a new machine with the package installed."""
         etc = Path(self.dir, node, 'upper/etc')
-        shutil.rmtree(self.disk_path(node, '/var/lib/holdfast'), ignore_errors=True)
+        self.erase_state(node)
         for pattern in 'holdfast/holdfast.conf*', 'holdfast/key', 'systemd/system/*/holdfast.*':
             for path in etc.glob(pattern):
                 path.unlink()
@@ -461,6 +464,14 @@ class Parking(Isolated):
     group_keys = f' park_timeout = "{PARK_TIMEOUT}s"; failover_delay = "{FAILOVER_DELAY}s";'
 
 
+class Manual(Isolated):
+    title = 'two nodes in manual mode, with isolated services'
+    size, is_manual = 2, True
+    cluster_keys = 'manual_mode = true;'
+    # These expect an automatic failover, or the verdict "healthy".
+    excluded_actions = 'break-standby', 'obstruct-failover', 'fail-starts', 'replace-node'
+
+
 RIGS = {
     'pair': Pair,
     'trio': Trio,
@@ -470,4 +481,5 @@ RIGS = {
     'isolated': Isolated,
     'unprotected': Unprotected,
     'parking': Parking,
+    'manual': Manual,
 }

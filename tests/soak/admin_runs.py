@@ -13,6 +13,7 @@ import admin_health  # noqa: F401 (registers its actions)
 import admin_changes  # noqa: F401 (registers its actions)
 import admin_disturbances  # noqa: F401 (registers its actions)
 import admin_failures  # noqa: F401 (registers its actions)
+import admin_voters  # noqa: F401 (registers its actions)
 import lib
 from admin_alerts import Alerts
 from admin_oracles import Ledger, Violation
@@ -22,7 +23,7 @@ from admin_rigs import RIGS
 from admin_session import Session
 from admin_steps import Generator, Step
 
-RIG_CYCLE = ('watchdog', 'fenced', 'three', 'fenced', 'pair', 'isolated', 'trio', 'parking')
+RIG_CYCLE = 'watchdog fenced three fenced pair isolated trio parking manual'.split()
 ALERT_CHECK_STEPS = 50  # A node's event history lasts for about 100 faults.
 
 

@@ -34,7 +34,7 @@ class Unchecked:
 class Session:
     def __init__(self, rig, ledger):
         self.rig, self.ledger = rig, ledger
-        self.notes = Notes(rig.resources)
+        self.notes = Notes(rig.resources, rig.is_manual)
         self.timeline = []  # (time, text)
         self.step = {}  # the parameters of the current step
         self.edit = None  # (node, the original text, the pid of its daemon) for an unapplied edit
@@ -56,9 +56,8 @@ class Session:
 
     def console(self, avoid=None):
         """Returns the node at which the administrator types the current step's commands."""
-        outage = self.notes.outage
         wanted = self.node(self.step.get('via', 'owner'), self.step.get('group', 'web'))
-        unusable = avoid, outage and outage.node, self.notes.diverged
+        unusable = avoid, *self.notes.absent_nodes(), self.notes.diverged
         return next((node for node in (wanted, *HOSTS) if node not in unusable), wanted)
 
     def read_file(self, node, path):
@@ -68,11 +67,25 @@ class Session:
         node = self.console()
         return self.edit[1] if self.edit and self.edit[0] == node else self.read_file(node, CONFIG)
 
-    def begin_outage(self, node, repair, holds, is_symmetric=False):
-        self.notes.outage = Outage(node, repair, holds, is_symmetric)
+    def begin_outage(self, node, repair, holds, is_symmetric=False, is_planned=False):
+        notes = self.notes
+        # A command may have moved the groups since they were last observed.
+        is_moving = notes.is_manual and ('crashed' in self.step or 'during' in self.step)
+        if not is_planned and (is_moving or notes.may_have_the_only_vote(node)):
+            is_symmetric = True
+        outage = Outage(node, repair, holds, is_symmetric, is_planned, tuple(notes.settings))
+        if notes.outage and notes.outage.node != node:
+            notes.second_outage = outage
+        else:
+            notes.outage = outage
 
-    def begin_power_outage(self, node):
-        self.begin_outage(node, lambda: self.power_on(node), lambda: not self.rig.has_power(node))
+    def begin_power_outage(self, node, is_planned=False):
+        self.begin_outage(
+            node,
+            lambda: self.power_on(node),
+            lambda: not self.rig.has_power(node),
+            is_planned=is_planned,
+        )
 
     def power_on(self, node, after=0):
         """Starts a node that stays off for `after` seconds, and waits for its daemon. If its peer
@@ -85,6 +98,12 @@ class Session:
             return self.rig.status(node)
 
         self.wait(f'holdfastd on {node} to start', is_up)
+
+    def erase_state(self, node):
+        """Removes the state directory, with the event log, of a node that is off."""
+        self.note(f'erases the state of {node}')
+        self.rig.erase_state(node)
+        self.joined[node] = lib.Watch.now()
 
     # ---- Commands ----
     def shell(self, node, script, interrupt=None):

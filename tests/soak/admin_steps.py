@@ -17,6 +17,7 @@ from machines import CONFIG
 
 WAIT = '--wait --timeout 15s'
 KEY = '/etc/holdfast/key'
+ENDS_SPLIT = 'repair', 'restore', 'replace-owner'
 HANG_STOP = '/run/hang-stop'  # see tests/e2e/writer.c
 
 # The commands of cli/commands.c that no action uses, by reason. A first word stands for all its
@@ -30,7 +31,6 @@ EXCLUDED_COMMANDS = {
     'needs DRBD, which containers lack; see make soak T=volume and make soak T=commands': 'volume',
     'needs a service that escapes; see tests/e2e/test_leaks.py': 'group clear-leak',
     'needs files that differ; see tests/e2e/test_standby.py': 'service check, service sync',
-    'needs a lost majority; see tests/e2e/test_voters.py': 'cluster force-quorum',
     'needs a database; see make soak T=postgres': 'postgres',
     'needs a second cluster; see tests/e2e/test_site_failover.py': 'site',
     'needs a quorum disk, which no rig has; see tests/e2e/test_qdisk.py': 'disk',
@@ -63,10 +63,10 @@ class Step(typing.NamedTuple):
 
     def applies(self, s):
         action, p, outage = ACTIONS[self.action], self.resolve(s), s.notes.outage
-        if not p or outage and outage.is_symmetric and self.action not in ('repair', 'restore'):
+        if not p or outage and outage.is_symmetric and self.action not in ENDS_SPLIT:
             return False
         if outage and (action.kind in ('node', 'fault') or p.interrupt[:1].islower()):
-            return False  # No rig survives the loss of two nodes.
+            return False  # Only admin_voters.py takes a second node out of service.
         return self.action not in s.rig.excluded_actions and bool(action.when(s, p))
 
     def run(self, s):
@@ -504,10 +504,8 @@ def take_reboot_lock(s, p):
 @action('node', 2, reaches_all_nodes, on=any_node, **SIGNALLED)
 def stop_node(s, p):
     is_stopped = s.insist(f'node stop {p.node} --yes --force {WAIT}', s.console(avoid=p.node))
-    s.begin_outage(
-        p.node, lambda: s.holdfast(f'node start {p.node} {WAIT}', p.node), lambda: is_stopped
-    )
-    s.notes.outage.is_planned = True
+    start = f'node start {p.node} {WAIT}'
+    s.begin_outage(p.node, lambda: s.holdfast(start, p.node), lambda: is_stopped, is_planned=True)
 
 
 @action('node', 2, reaches_all_nodes, on=any_node, by=('systemctl', 'holdfast'))
@@ -516,8 +514,7 @@ def shut_down_node(s, p):
         s.shell(p.node, 'systemctl poweroff')
     elif not s.holdfast(f'node shutdown {p.node} --yes --force --no-wait', s.console(p.node)):
         return
-    s.begin_power_outage(p.node)
-    s.notes.outage.is_planned = True
+    s.begin_power_outage(p.node, is_planned=True)
     boots = s.rig.boots[p.node]
     s.wait(
         f'{p.node} to power off', lambda: not s.rig.has_power(p.node) or s.rig.boots[p.node] > boots
@@ -577,8 +574,12 @@ def confirm_off(s, _):
 
 @action('undo', 70, lambda s, p: s.notes.outage)
 def repair(s, _):
-    s.notes.outage.repair()
-    s.notes.outage = None
+    notes = s.notes
+    notes.outages()[-1].repair()
+    if notes.second_outage:
+        notes.second_outage = None
+    else:
+        notes.outage, notes.is_forced = None, False
 
 
 def repair_if_brief(s, p):
@@ -832,7 +833,7 @@ def restore(s, _):
     undo_steps = [
         Step(name, {'group': group, 'services': 'leave'})
         for name in (
-            'repair revert-file end-maintenance unstandby unfail-monitor resume-monitor '
+            'repair repair revert-file end-maintenance unstandby unfail-monitor resume-monitor '
             'reset-timeouts start-group start-resources'
         ).split()
         for group in s.notes.groups
@@ -853,6 +854,7 @@ SCALES = {
     'node': (0, 1, 1, 3),
     'fault': (0, 0.5, 0.5, 1.5),
     'service-fault': (0, 1, 1, 3),
+    'voters': (0, 1, 1, 3),
 }
 
 

@@ -283,6 +283,8 @@ class DrySession(Session):
             has_fencing=rig_class.has_fencing,
             has_outside=rig_class.has_outside,
             has_optional_witness=rig_class.has_optional_witness,
+            has_watchdog=rig_class.has_watchdog,
+            is_manual=rig_class.is_manual,
             heartbeat_link=rig_class.heartbeat_link,
             has_power=lambda node: False,
         )
@@ -301,7 +303,7 @@ class DrySession(Session):
         resources = ' '.join(resource.config() for resource in self.rig.resources.values())
         return f'groups = ( {resources} );'
 
-    def wait(self, *_):
+    def wait(self, *_, **__):
         pass
 
     settle = wait_up_to = wait
@@ -321,7 +323,7 @@ def run_dry(seed, count=60):
 
 @pytest.fixture(scope='module')
 def dry_runs():
-    return [run_dry(seed) for seed in range(50)]
+    return [run_dry(seed) for seed in range(90)]
 
 
 def test_every_command_is_used_or_excluded(dry_runs):
