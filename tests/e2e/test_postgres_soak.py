@@ -49,6 +49,7 @@ from test_postgres_operations import (
     wait_archived,
 )
 from test_postgres_replication import crash_server, write_rows
+from test_voters import FORCE, shut_down, wait_problem, wait_voters
 
 pytestmark = pytest.mark.root
 
@@ -374,7 +375,68 @@ def fault_while_parked(c, node):
     next(phases, None)
 
 
+def boot_in_any_order(c, nodes):
+    for node in c.random.sample(nodes, len(nodes)):
+        c.boot(node)
+        time.sleep(c.random.choice((0, 0, 1)))
+
+
+def shrink_to(c, node):
+    """A node that is not the primary loses power, and the other one leaves. Returns both."""
+    first = next(n for n in reversed(c.names) if n not in (node, c.primary))
+    second = next(n for n in c.names if n not in (node, first))
+    c.power_off(first)
+    c.wait_members(node, [n for n in c.names if n != first])
+    shut_down(c, second)
+    wait_voters(c, node, [node])
+    return [first, second]
+
+
+def fault_last_node_loses_power(c, node):
+    """The other two nodes are a majority, but lack the rows that the last one has acknowledged."""
+    others = shrink_to(c, node)
+    if c.mode != 'strict':
+        c.wait_written([node])
+    c.power_off(node)
+    boot_in_any_order(c, others)
+    for other in others:
+        wait_problem(c, other, 'voters-absent')
+    c.boot(node)
+    c.outage_ended = time.monotonic()
+    yield
+
+
+def fault_blackout(c, _):
+    for node in c.names:
+        c.power_off(node)
+    boot_in_any_order(c, c.names)
+    c.outage_ended = time.monotonic()
+    yield
+
+
+def fault_blackout_with_forced_quorum(c, node):
+    """The consent to a loss of data must cost no row, because the replica was in sync."""
+    if c.mode == 'quorum':  # Either standby may lack the last commits.
+        node = c.primary
+    for other in c.names:
+        c.power_off(other)
+    c.boot(node)
+    wait_problem(c, node, 'voters-absent')
+    # The node refuses while it still listens for its peers.
+    force = *FORCE, '--accept-data-loss'
+    c.wait('a forced quorum', lambda: not c.cli(node, *force, check=False).returncode)
+    c.outage_ended = time.monotonic()
+    yield
+    boot_in_any_order(c, [other for other in c.names if other != node])
+
+
 # ---- Routine work ----
+
+
+def routine_departures(c, node):
+    others = shrink_to(c, node)
+    yield
+    boot_in_any_order(c, others)
 
 
 def routine_switchover(c, node):
