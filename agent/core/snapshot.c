@@ -185,6 +185,7 @@ static void join_view(struct core *c, struct view view)
 		return;
 	local_hb(c)->mode = NODE_MODE_ONLINE;
 	local_hb(c)->installed = local_hb(c)->accepted = view;
+	c->quorum.has_had_view = true;
 	local_hb(c)->proposed = view.members;
 	c->quorum.synced_peers = votes_all_nodes(c) & ~node_bit(c->self);
 	c->membership.installed_at = c->membership.proposed_since = c->now;

@@ -21,3 +21,10 @@ story only the simulation counts on a retry (G20)
 	set fail_start[n1]=yes; n0 requests GROUP_MOVE of g0 to n1; g0 on n0; clear fail_start
 	predict(LOSS_CRASH, n0).outage = OUTAGE_FAILED_BEFORE; simulate(LOSS_CRASH, n0, 1min) = n1
 	power off n0; not within 9s g0 on n1; within 2s g0 on n1
+
+story in manual mode, a group fails over from the node without the vote (V18)
+	cluster of 2; configure manual_mode=yes; add group g1 like g0; give r1 group=g1 n_deps=0
+	boot all; within 5s g0 on n0; wait 1s; n0 submits GROUP_MOVE of g0 to n1; wait 1s; g0 on n1
+	n0.cluster.desired.voters = {n0}
+	predict(LOSS_CRASH, n1).node = n0; simulate(LOSS_CRASH, n1, 1min) = n0
+	power off n1; within 2s g0 on n0
