@@ -57,7 +57,7 @@ soak/faults: $(PROGRAMS) $(B)/test/fence_pdu ## random faults, faulty fence devi
 	$(Q)BUILD=$(B) tests/soak/run --rounds $(call size,ROUNDS,500,100) --seed $(or $(SEED),0) --jobs $(or $(CLUSTERS),10) $(if $(REPLAY),--replay $(REPLAY))
 soak/admin: $(PROGRAMS) $(B)/test/fence_pdu ## a random administrator on containers that boot systemd (root) [STEPS=1000] [SEED=0] [TREE=DIR] [COMMIT=ID]
 	$(needs) check tools
-	$(Q)BUILD=$(B) tests/soak/admin --steps $(call size,STEPS,1000,160) $(if $(short),--length 20 --shorten 0) $(SEED:%=--seed %) $(TREE:%=--tree %) $(COMMIT:%=--commit %)
+	$(Q)BUILD=$(B) tests/soak/admin --steps $(call size,STEPS,1000,180) $(if $(short),--length 20 --shorten 0) $(SEED:%=--seed %) $(TREE:%=--tree %) $(COMMIT:%=--commit %)
 soak/isolation: $(PROGRAMS) $(B)/test/fence_pdu ## faults against isolated services, watched by clients and a database (root) [FAULTS=200] [SEED=0] [RIG=unprotected]
 	$(needs) check tools
 	$(Q)steps=$$(($(call size,FAULTS,200,40) + 1)); BUILD=$(B) tests/soak/admin --rig $(or $(RIG),parking) --kinds=service,exec,ocf \

@@ -151,9 +151,12 @@ check-vm-all: deb rpm ## check-vm with all faults and two Debian releases; setup
 	$(needs) check
 	$(Q)packaging/make-packages $(B)/packages others || [ $$? = 77 ] # the test that needs these packages is then skipped
 	$(call pytest_vm,package failover setup sites postgres ansible) -k "not (lost_site or lost_link or test_change or rolling_reboot)"
-check-replicate: deb ## stock MariaDB and Samba on real DRBD, with outages and with damaged, hung and dead disks, and on two machines (root, 40 min)
+check-replicate: deb ## stock MariaDB and Samba on real DRBD, with outages and with damaged, hung and dead disks (root, 40 min)
 	$(needs) check
-	$(call pytest_vm,volume continuity manual_mode)
+	$(call pytest_vm,volume continuity)
+check-manual-mode: deb ## stock MariaDB on real DRBD and two machines, through power cuts, a split and blackouts (root, 7 min)
+	$(needs) check
+	$(call pytest_vm,manual_mode)
 check-upgrade: deb ## upgrade from the previous release's packages and roll back, in virtual machines under client load (root, 10 to 30 min)
 	$(needs) check
 	$(call pytest_vm,upgrade) -rP
