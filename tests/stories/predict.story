@@ -27,4 +27,10 @@ story in manual mode, a group fails over from the node without the vote (V18)
 	boot all; within 5s g0 on n0; wait 1s; n0 submits GROUP_MOVE of g0 to n1; wait 1s; g0 on n1
 	n0.cluster.desired.voters = {n0}
 	predict(LOSS_CRASH, n1).node = n0; simulate(LOSS_CRASH, n1, 1min) = n0
+	predict(LOSS_CLEAN_STOP, n1).node = n0
 	power off n1; within 2s g0 on n0
+
+story in manual mode, a group moves from the node with the vote only if that stops cleanly (V18)
+	cluster of 2; configure manual_mode=yes timeout_us=100ms lease_us=120ms
+	boot all; within 5s g0 on n0; wait 1s
+	predict(LOSS_CRASH, n0).outage = OUTAGE_NO_MAJORITY; predict(LOSS_CLEAN_STOP, n0).node = n1

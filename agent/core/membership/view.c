@@ -486,7 +486,11 @@ static ha_time earliest_proposal_time(const struct core *c)
 	 * thus cannot restart the delay and keep this node from running its groups (A3).
 	 */
 	bool single_node = c->cfg.arbiter && local_hb(c)->proposed == node_bit(c->self);
+	/* A simulated node begins in a view, before it has heard the other members (G96). */
+	ha_time heard_at = ha_time_add(c->node.started_at, 2 * c->cfg.interval_us);
 
+	if (c->simulated && ha_time_before(c->now, heard_at))
+		return heard_at;
 	if (!votes_is_majority(c, local_hb(c)->proposed) &&
 	    ha_time_before(c->now, c->membership.stragglers_until))
 		return c->membership.stragglers_until;
