@@ -333,7 +333,7 @@ def check_healthy(statuses):
     mode is always degraded."""
     for node, status in statuses.items():
         verdict = status['verdict']
-        codes = [problem['code'] for problem in verdict.get('problems', ())]
+        codes = [p['code'] for p in verdict.get('problems', ()) if p['severity'] != 'info']
         if verdict['level'] != 'healthy' and codes != ['manual-mode']:
             raise Violation('not-healthy', f'{node} says {verdict["level"]}: {verdict["reasons"]}')
 

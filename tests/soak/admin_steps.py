@@ -285,11 +285,13 @@ def begin_maintenance(s, p):
 
 
 def may_work_by_hand(s, p):
+    """A copy on a node outside the cluster does not hold its group back (docs/guarantees.md)."""
     notes = s.notes
     return (
         notes.maintenance(p.group) == CERTAIN
         and notes.is_wanted(p.group)
         and notes.owners[p.group] in notes.usable_hosts()
+        and notes.owners[p.group] != notes.diverged
         and notes.members(p.group) != ['ip']
     )
 
