@@ -11,7 +11,7 @@ import lib
 from admin_changes import apply_text, is_idle
 from admin_health import BREAKAGES, Breakage, has, vacate_standby, wait_for_verdicts
 from admin_oracles import Violation, check_healthy
-from admin_rigs import FAILING, FENCE_TIMEOUT
+from admin_rigs import FAILING, FAILURE_EXPIRY, FENCE_TIMEOUT
 from admin_session import COMMAND_LIMIT, SETTLE_LIMIT
 from admin_steps import WAIT, action, any_node, repair
 from machines import ENVIRONMENT, HIDE_SYSTEMD, REVEAL_SYSTEMD
@@ -186,6 +186,7 @@ def may_test(s, p):
 
 @action('routine', 9, may_test, on=any_node, by=FAILURES)
 def verify_prediction(s, p):
+    s.pause(FAILURE_EXPIRY)  # A failure of the last step must not expire after the prediction.
     s.predictions.carry_out(p.node, p.by)
     if s.notes.outage:
         s.doubt('stopped')

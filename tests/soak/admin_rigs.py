@@ -21,7 +21,7 @@ HOSTS = ('n1', 'n2')
 # fence device look faulty.
 FENCE_TIMEOUT = 5
 GRACE_PERIOD = 30  # seconds for which planned work raises no alert
-PARK_TIMEOUT, FAILOVER_DELAY = 6, 1  # seconds
+PARK_TIMEOUT, FAILOVER_DELAY, FAILURE_EXPIRY = 6, 1, 1  # seconds
 LEDGER = '/var/log/soak/ledger'  # Elsewhere, Holdfast would report it as unprotected data.
 # While FAILING-ACTION-SERVICE exists, that action fails and appends a byte to the file.
 FAILING = '/var/soak/failing'
@@ -199,7 +199,7 @@ class Rig(RebootingMachines):
             check, target = '"/usr/bin/true"', 'ip'
         separator = ',\n  '
         return f'''cluster = {{ name = "soak"; {self.cluster_keys}
-  {self.timing} failure_expiry = "1s"; planned_grace = "{GRACE_PERIOD}s";
+  {self.timing} failure_expiry = "{FAILURE_EXPIRY}s"; planned_grace = "{GRACE_PERIOD}s";
   flap_limit = 8; flap_window = "8s"; quarantine = "1s"; quarantine_max = "1s"; }};
 nodes = ( {separator.join(map(self.node_entry, self.names))} );
 groups = ( {separator.join(map(self.group_entry, groups))} );
