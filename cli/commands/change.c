@@ -99,9 +99,9 @@ void confirm_manual_mode(struct cli *cli, const struct cli_args *args)
 	      "  - a witness: 'holdfast node add' here, and 'holdfast join --witness' on a third\n"
 	      "    machine, which can be small\n"
 	      "  - a quorum disk on shared storage\n"
-	      "Otherwise use the manual mode. Moves, reboots, failures of a service and the loss of\n"
-	      "the standby stay automatic. If the owner fails, all groups stay down, including plain\n"
-	      "floating IPs, until you confirm that it is off. See holdfast-two-nodes(7).\n",
+	      "Otherwise use the manual mode. Moves, reboots, failures of a service and the loss\n"
+	      "of the standby stay automatic. If the owner fails, all groups stay down, including\n"
+	      "plain floating IPs, until you confirm that it is off. See holdfast-two-nodes(7).\n",
 	      cli->err);
 	confirm_prompt(cli, "--manual-mode", "Use the manual mode");
 }

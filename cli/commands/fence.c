@@ -340,8 +340,10 @@ enum cli_exit cli_fence_confirm_node_off(struct cli *cli, const struct cli_args 
 		"holdfast: any commands that %s accepted after losing contact with this node are "
 		"lost\n",
 		server);
-	if (call_status_has_problem(call_get_status(cli), "voters-absent"))
-		fputs("holdfast: that does not give this node a quorum. To let it serve alone: holdfast cluster force-quorum\n",
+	_cleanup_json_ json_t *after = call_get_status(cli);
+	if (call_status_has_problem(after, "voters-absent"))
+		fputs("holdfast: that does not give this node a quorum. To let it serve alone: "
+		      "holdfast cluster force-quorum\n",
 		      cli->err);
 	if (cli->json)
 		return cli_print_json(cli, json_pack("{s:s, s:s}", "node", server, "outcome",

@@ -200,9 +200,9 @@ static void print_plan(const struct service *s, FILE *out)
 	if (json_array_size(s->plan.nodes) < 2)
 		text_printf(out, "No other node can take it over.\n");
 	else if (s->plan.is_manual)
-		text_printf(
-			out,
-			"Manual mode: if its node fails, run 'holdfast cluster force-quorum' on the other one.\n");
+		fputs("Manual mode: if its node fails, run 'holdfast cluster force-quorum' on the "
+		      "other one.\n",
+		      out);
 	else
 		text_printf(out, "A failover takes about %s%s%s.\n",
 			    text_duration(s->plan.failover_us),

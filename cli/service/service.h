@@ -40,7 +40,7 @@ struct service {
 	struct resolution resolved;
 	const json_t *omitted_timers; /* that a plan has removed from resolved.units, or NULL */
 	const char *old_text;	      /* the configuration from which the plan was made */
-	/* The active configuration while `old_text` has a manual mode that is not yet on, or NULL. */
+	/* The active configuration while the manual mode of `old_text` is not yet on, or NULL. */
 	const char *arbiter_text;
 	const char *new_text;	 /* the configuration with the service; NULL before that */
 	const char *mount_point; /* of --mount-point, or NULL */

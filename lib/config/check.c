@@ -588,8 +588,8 @@ static void check_quorum_votes(const struct config *config, struct config_report
 			"fails. For floating IPs, set cluster.arbiter to an external address "
 			"that always answers pings, such as the gateway. Otherwise use a shared "
 			"disk (quorum_disk), add a third node (witness = true if it runs no "
-			"groups), or configure fencing for both and set takeover = \"fence\". To do "
-			"without automatic failover, set manual_mode = true; it needs two equal "
+			"groups), or configure fencing for both and set takeover = \"fence\". To "
+			"do without automatic failover, set manual_mode = true; it needs two equal "
 			"nodes and takeover = \"lease\"");
 	else if (votes.voters > 2 && votes.max * 2 > votes.total)
 		config_report_warning(

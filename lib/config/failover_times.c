@@ -280,9 +280,9 @@ static void print_node_failure_times(const struct config *config,
 	}
 	print_best_typical_worst_line("groups start on other nodes", &times->takeover, out);
 	if (config_is_manual_mode(config))
-		(void)fprintf(
-			out,
-			"  in manual mode, the owner's groups also wait for holdfast cluster force-quorum\n");
+		(void)fputs("  in manual mode, the owner's groups also wait for holdfast cluster "
+			    "force-quorum\n",
+			    out);
 	if (config->takeover == TAKEOVER_FENCE)
 		(void)fprintf(
 			out,

@@ -42,7 +42,7 @@ static const char usage[] =
 	"  --regroup        votes, nodes and takeover change all the time\n"
 	"  --departures     all nodes but one leave; combines with others\n"
 	"  --manual         two nodes in manual mode; combines with others\n"
-	"  --cuts            only sets of cuts between nodes that are well; 1 to 378: all of three\n"
+	"  --cuts            only sets of cuts between healthy nodes; 1 to 378: all of three\n"
 	"  --two            two nodes with an arbiter; 1 to 448: all sets of cuts\n"
 	"  --disk           two or four nodes with a quorum disk; 1 to 320: all sets of cuts\n"
 	"  --volumes        replicated volumes, on two nodes each\n"

@@ -57,7 +57,7 @@ CAMPAIGNS = {
     'manual': Campaign('--manual', 'DEPARTURE_RUNS', 1000, 10, 500),
     'manual-kernel': Campaign('--manual --kernel', 'DEPARTURE_RUNS', 1000, 5, 500),
     'manual-volumes': Campaign('--manual --volumes --parking', 'DEPARTURE_RUNS', 1000, 10, 500),
-    'manual-departures': Campaign('--manual --departures --volumes', 'DEPARTURE_RUNS', 1000, 5, 500),
+    'manual-leaving': Campaign('--manual --departures --volumes', 'DEPARTURE_RUNS', 1000, 5, 500),
     'fence': Campaign('--fence', 'FENCE_RUNS', 500, 20, 250),
     'lying': Campaign('--fence --lying', 'FENCE_RUNS', 250, 20, 250),
     'storage': Campaign('--fence --storage', 'FENCE_RUNS', 500, 20, 250),

@@ -627,7 +627,7 @@ static bool check_manual_mode(const struct health_input *input, struct health_re
 		return false;
 	health_add(report, PROBLEM_MANUAL_MODE, "",
 		   "manual mode: if node %s fails, all groups stay down until you confirm that it "
-		   "is off\nIn that case, run on %s: holdfast cluster force-quorum",
+		   "is off\nThen run on %s: holdfast cluster force-quorum",
 		   health_format_node_names(input, input->voters, voter),
 		   health_format_node_names(input, others, other));
 	return true;

@@ -908,8 +908,8 @@ static struct plan plan_manual_mode(const struct service *s)
 	if (!text)
 		refuse("NeedsWitness",
 		       "with only an arbiter, both nodes could run %s at once. Set up fencing, a "
-		       "witness or a quorum disk, or add manual_mode = true to the section cluster: "
-		       "holdfast config edit",
+		       "witness or a quorum disk, or add manual_mode = true to the section "
+		       "cluster: holdfast config edit",
 		       s->in.unit);
 	return (struct plan){.text = message_keep_text(text), .needs_manual_mode = true};
 }
