@@ -170,6 +170,16 @@ def test_move_is_reported_without_an_explanation(n):
     assert n.run(25) == [('n1', 'event')]
 
 
+def test_unanswered_query_is_repeated_even_if_it_was_late(n):
+    n.timeline = {}
+    n.log('group-placed')
+    assert not n.run(5)
+    n.now += 60  # A slow program has held up the notifier.
+    assert not n.run(5)
+    n.timeline = {'planned': True}
+    assert not n.run()
+
+
 def test_event_survives_a_reboot_of_all_nodes(n):
     n.program = lambda node: False
     n.log('group-placed')
