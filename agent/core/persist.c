@@ -85,23 +85,11 @@ void persist_on_write_done(struct core *c, uint64_t generation, int result)
 	core_set_pending(c, TODO_PLACE);
 }
 
-/*
- * Copies the volume records into the state to be written. A record that may be stale is left out,
- * because it would look current after a restart (U11).
- */
 static void export_volume_records(const struct core *c, struct durable_state *ret)
 {
-	for (uint16_t v = 0; v < c->cfg.n_volumes; v++) {
-		struct stored_volume_record *record = &ret->volumes[ret->n_volumes];
-
-		if (c->replicas.entries[v].maybe_stale_before &&
-		    !replicas_record_is_from_backup(&c->desired.volumes[v]))
-			continue;
-		memcpy(record->name, c->cfg.volumes[v].name, NAME_SIZE);
-		record->id = c->cfg.volumes[v].id;
-		record->desired = c->desired.volumes[v];
-		ret->n_volumes++;
-	}
+	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
+		if (replicas_export_record(c, v, &ret->volumes[ret->n_volumes]))
+			ret->n_volumes++;
 	for (uint16_t i = 0; i < c->replicas.n_retired && ret->n_volumes < VOLUMES_MAX; i++)
 		ret->volumes[ret->n_volumes++] = c->replicas.retired[i];
 }

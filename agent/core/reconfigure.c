@@ -235,12 +235,10 @@ static void migrate_volume_state(const struct core *old, struct core *c,
 	}
 	for (uint16_t v = 0; v < old->cfg.n_volumes; v++) {
 		const struct core_volume_config *was = &old->cfg.volumes[v];
-		struct stored_volume_record record = {.id = was->id,
-						      .desired = old->desired.volumes[v]};
+		struct stored_volume_record record;
 
-		memcpy(record.name, was->name, NAME_SIZE);
-		if (!old->replicas.entries[v].maybe_stale_before &&
-		    restore_find_volume(&c->cfg, was->name, was->id) == UINT16_MAX)
+		if (restore_find_volume(&c->cfg, was->name, was->id) == UINT16_MAX &&
+		    replicas_export_record(old, v, &record))
 			restore_archive_volume_record(c, &record);
 	}
 }

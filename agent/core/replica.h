@@ -68,6 +68,9 @@ struct event *replicas_adapt_database_event(const struct core *c, struct event *
  * them (U11).
  */
 void replicas_mark_records_stale(struct core *c);
+/* Builds the stored form of the volume's record. Returns false if there is nothing to store. */
+bool replicas_export_record(const struct core *c, unsigned int volume,
+			    struct stored_volume_record *ret);
 /*
  * Clears the "possibly stale" mark of each volume record that this node has since learned from its
  * peers. Called in every step of the core.
@@ -184,11 +187,12 @@ node_mask database_reserve_standbys(const struct core *c, unsigned int volume);
 node_mask database_standbys_without_slots(const struct core *c, uint16_t group);
 
 /*
- * Returns whether `holdfast restore` wrote this record, which is recognizable because no
- * coordinator uses epoch 0. Such a record only says that the volume has been used. It counts as
- * possibly stale even after it has been written to disk (BK8).
+ * Returns whether this record only stands in for one that is lost or in doubt. That is recognizable
+ * because no coordinator uses epoch 0. `holdfast restore` writes one to say that the volume has
+ * been used (BK8), and a node stores one to keep the stamps (U18a). It counts as possibly stale
+ * even after it has been written to disk.
  */
-static inline bool replicas_record_is_from_backup(const struct volume_desired *record)
+static inline bool replicas_record_is_placeholder(const struct volume_desired *record)
 {
 	return !record->version.epoch && record->report_seq;
 }

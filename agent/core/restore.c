@@ -76,6 +76,8 @@ void restore_unarchive_volume_record(struct core *c, uint16_t volume)
 		    !object_name_equal(c->replicas.retired[i].name, v->name))
 			continue;
 		c->desired.volumes[volume] = c->replicas.retired[i].desired;
+		if (replicas_record_is_placeholder(&c->desired.volumes[volume]))
+			c->replicas.entries[volume].maybe_stale_before = UINT64_MAX;
 		c->replicas.retired[i] = c->replicas.retired[--c->replicas.n_retired];
 		return;
 	}
@@ -226,7 +228,7 @@ static void mark_stored_volumes_current(struct core *c, const struct durable_sta
 
 		if (v == UINT16_MAX)
 			restore_archive_volume_record(c, &record);
-		else if (!replicas_record_is_from_backup(&record.desired))
+		else if (!replicas_record_is_placeholder(&record.desired))
 			c->replicas.entries[v].maybe_stale_before = 0;
 	}
 }

@@ -210,6 +210,22 @@ story a replica is not overwritten from a peer that has not noticed its own roll
 	directive[n0].stamp_action = STAMP_HOLD
 	wait 100ms; n1 is rolled back; directive[n0].stamp_action = STAMP_HOLD
 
+# n1 is rolled back, and no node knows whether its volume record is the newest.
+define the record is in doubt
+	started; both replicas have the stamp 100; power off all; wait 100ms; set DRBD.stamp[n1]=99
+	set on_disk[n0]=no on_disk[n2]=no; boot all; wait 3s; n2.v0.maybe_stale; n1 is rolled back
+
+story the stamps outlast a restart while the record is in doubt (U18a)
+	the record is in doubt; power off all; wait 100ms; set on_disk[n1]=no; boot all; wait 3s
+	n1 is rolled back; directive[n1].may_connect = {}; n2.v0.maybe_stale; g0 lacks its data
+	promote n0 -> ACCEPTED; wait 1s; g0 is online on n0
+
+story the stamps and the doubt outlast a configuration that lacks the volume (U18a, P5)
+	the record is in doubt; request GROUP_STOP of g0 -> ACCEPTED; power off n1; set on_disk[n1]=no
+	configure n_volumes=0; for n in n0 n2: $n is reconfigured
+	wait 1s; configure n_volumes=1; for n in n0 n2: $n is reconfigured
+	boot n1; wait 3s; n1 is rolled back; n2.v0.maybe_stale
+
 story an administrator accepts a rolled-back replica (U18d)
 	started; both replicas have the stamp 100; power off all; wait 100ms
 	set DRBD.stamp[n1]=99; boot n1 n2; wait 3s; g0 lacks its data

@@ -23,6 +23,8 @@
  */
 #include "agent/core/state.h"
 
+#include <string.h>
+
 /* How long a stop waits for suspended writes that the volume's record may still release (U7). */
 #define DISCARD_GRACE_US (5 * USEC_PER_SEC)
 
@@ -103,6 +105,27 @@ void replicas_mark_records_stale(struct core *c)
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
 		c->replicas.entries[v].maybe_stale_before = UINT64_MAX;
 	core_set_pending(c, TODO_PERSIST);
+}
+
+/*
+ * A record that may be stale would look current after a restart, so a placeholder is stored in its
+ * place. It keeps the stamps, which are the only evidence of a rolled-back disk (U18a).
+ */
+bool replicas_export_record(const struct core *c, unsigned int v, struct stored_volume_record *ret)
+{
+	struct volume_desired record = c->desired.volumes[v];
+
+	if (c->replicas.entries[v].maybe_stale_before && !replicas_record_is_placeholder(&record)) {
+		if (!record.stamps[0] && !record.stamps[1])
+			return false;
+		record = (struct volume_desired){.request.node = NODE_NONE,
+						 .last_owner = NODE_NONE,
+						 .report_seq = 1,
+						 .stamps = {record.stamps[0], record.stamps[1]}};
+	}
+	*ret = (struct stored_volume_record){.id = get_volume_config(c, v)->id, .desired = record};
+	memcpy(ret->name, get_volume_config(c, v)->name, NAME_SIZE);
+	return true;
 }
 
 /*
@@ -208,7 +231,7 @@ static bool has_all_clone_records(struct core *c, unsigned int v)
 
 	if (!replicas_is_clone(c, v) ||
 	    ((get_volume_config(c, v)->replica_nodes & ~members_with_volume_record(c, v)) &&
-	     !replicas_never_assigned(c, v) && !replicas_record_is_from_backup(record)))
+	     !replicas_never_assigned(c, v) && !replicas_record_is_placeholder(record)))
 		return false;
 	node_mask_for_each (n, votes_all_nodes(c) & ~node_bit(c->self))
 		if (!node_mask_has(local_hb(c)->installed.members, n) ||
