@@ -3,6 +3,7 @@
 #define HF_TEST_STORY_RESUME_H
 
 /* The daemon's part of a hot restart, for the scenarios that test it. */
+#include "agent/core/state.h"
 #include "tests/unit/core_fixture.h"
 
 #include <errno.h>
@@ -25,6 +26,12 @@ static inline int resume(struct world *w, uint8_t i)
 	memset(w->checks[i], 0, sizeof w->checks[i]);
 	memset(w->unanswered[i], 0, sizeof w->unanswered[i]);
 	return r;
+}
+
+/* Version 0.10.0 lacks this field, so it is zero after an upgrade. */
+static inline void forget_first_view(struct world *w, uint8_t i)
+{
+	w->core[i]->quorum.has_had_view = false;
 }
 
 static inline void place_elsewhere(struct world *w, uint8_t i)
