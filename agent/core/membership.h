@@ -176,6 +176,11 @@ ha_time node_mode_next_deadline(const struct core *c);
 void state_loss_check_heartbeat(struct core *c, const struct heartbeat_header *h);
 /* Whether the heartbeat comes from a node that has lost its state and does not know it yet. */
 bool state_loss_peer_is_unaware(struct core *c, uint8_t node, const struct heartbeat_header *h);
+/*
+ * Begins an incarnation above all that this node may have forgotten, unless it has been in a view
+ * since its start. `elapsed_s` is the calendar time in seconds from a fixed date, or 0 if unknown.
+ */
+void state_loss_skip_unknown_incarnations(struct core *c, uint64_t elapsed_s);
 void state_loss_update_recovery(struct core *c);
 /* Remembers the timestamp of a heartbeat that this node sends. Call this for every heartbeat. */
 void state_loss_record_sent_stamp(struct core *c, ha_time stamp);

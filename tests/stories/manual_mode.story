@@ -76,3 +76,63 @@ story both nodes vote again before a change of the nodes
 story the nodes cannot change without the standby
 	started; power off n1; wait 1s; n0 gets CONFIG_READY hash=7 changes_members=yes
 	n0 submits CONFIG with value=7; wait 500ms; reply NOT_READY
+
+# ---- lost state (V15, V19) ----
+
+story a node that has left does not start alone with a new disk (case own-8)
+	for left,stays in n1,n0 n0,n1
+		started; $left shuts down; set on_disk[$left]=no; $left boots without contact
+		during 3s g0 on $stays; $left.view.epoch = 0
+		power off $left; boot $left; during 3s g0 on $stays; $left.view.epoch = 0
+		reconnect $left; the replicas can connect; during 2s g0 on $stays
+		$left.view.members = {n0,n1}
+
+story a running owner is not disturbed by a standby that has lost its state
+	started; power off n1; wait 100ms; set on_disk[n1]=no; the replicas disconnect; boot n1
+	during 2s g0 on n0; not n0.v0.maybe_stale
+
+story the peer joins a node that was forced with a new disk
+	started; power off n1; boot n1; wait 1s; power off all; wait 100ms; set on_disk[n1]=no
+	boot n1; wait 1s; n1 replaces its peer; boot n0; during 3s g0 on n1; n0.view.members = {n0,n1}
+
+# ---- sequences of failures and commands ----
+
+story after a blackout at any moment of a move of the vote, no node starts alone
+	for t in 0..12ms/1ms
+		started; n0 submits GROUP_MOVE of g0 on n1; wait $t; power off all; wait 10ms
+		n0 boots without contact; boot n1; during 500ms g0 nowhere; not n0 is leased; not n1 is leased
+		reconnect n0; the replicas can connect; wait 3s; not g0 nowhere
+
+story either node can be forced after a blackout during a move of the vote
+	for t in 0..12ms/2ms
+		for n,peer in n0,n1 n1,n0
+			started; n0 submits GROUP_MOVE of g0 on n1; wait $t; power off all; boot $n; wait 1s
+			$n replaces its peer; boot $peer; wait 2s; not g0 nowhere; $peer.view.members = {n0,n1}
+
+story of two nodes that replace each other in turn, the later one keeps the groups
+	started; power off n0; wait 1s; n1 replaces its peer; power off n1; the replicas disconnect
+	boot n0; wait 1s; n0 forces quorum -> ACCEPTED; during 1s g0 nowhere
+	n0 submits VOLUME_PROMOTE of v0 on n0 with value=77; wait 1s
+	boot n1; during 2s g0 on n0; n1.v0.desired.up_to_date = {n0}; n0 has the vote
+
+story a forced node that reboots continues with its own data when its peer returns
+	started; power off n0; wait 1s; n1 replaces its peer; power off n1; the replicas disconnect
+	wait 100ms; boot all; wait 3s; g0 on n1; n1 has the vote
+
+story the owner continues in maintenance mode, and hands its vote over when it leaves
+	started; n0 submits CLUSTER_SUSPEND; wait 1s; power off n1; during 1s g0 on n0
+	boot n1; wait 1s; n0 shuts down; n1 has the vote; n1 submits CLUSTER_RESUME; wait 1s; g0 on n1
+
+story an owner that fails in maintenance mode can be replaced
+	started; n0 submits CLUSTER_SUSPEND; wait 1s; power off n0; wait 1s
+	set force=yes; n1 forces quorum -> ACCEPTED; wait 1s; set force=no; n1 submits CLUSTER_RESUME; wait 1s
+	n1 submits VOLUME_PROMOTE of v0 on n1 with value=77; wait 1s; g0 on n1
+
+story both nodes shut down at about the same time, and start again
+	for t in 0..400ms/50ms
+		for first,second in n0,n1 n1,n0
+			started; $first leaves; wait $t; $second leaves; wait 1s
+			each n in all: $n.mode = NODE_MODE_STOPPED
+			power off all; wait 10ms; isolate n0; the replicas disconnect; boot all; wait 3s
+			not n0 is leased or not n1 is leased
+			reconnect n0; the replicas can connect; wait 3s; not g0 nowhere

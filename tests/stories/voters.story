@@ -143,3 +143,38 @@ story nodes with other votes form no quorum beside a forced node
 	cluster of 3; boot all; within 5s g0 on n0; wait 1s; power off all
 	boot n2; wait 1s; n2 forces quorum -> ACCEPTED; within 1s g0 on n2
 	configure safety_hash=77; boot n0 n1; during 3s g0 on n2; n0.view.epoch = 0
+
+story the other nodes join a node that was forced with a new disk
+	started; n1 shuts down; boot n1; wait 1s; power off all; wait 100ms; set on_disk[n1]=no
+	boot n1; wait 1s; n1 forces quorum -> ACCEPTED; within 5s g0 on n1
+	boot n0 n2; during 5s g0 on n1; n0.view.members = {n0,n1,n2}
+
+story the other nodes join a node that was forced with a disk from an earlier run
+	started; call back_up n1
+	for i in 1 2: n1 shuts down; boot n1; wait 1s
+	power off all; wait 100ms; call restore n1; boot n1; wait 1s; n1 forces quorum -> ACCEPTED
+	within 5s g0 on n1; boot n0 n2; during 5s g0 on n1; n0.view.members = {n0,n1,n2}
+
+story they also join a node whose lost disk had replaced another one
+	started
+	for i in 1 2: power off n1; wait 100ms; set on_disk[n1]=no; boot n1; wait 3s
+	power off all; wait 100ms; set on_disk[n1]=no; boot n1; wait 1s; n1 forces quorum -> ACCEPTED
+	within 5s g0 on n1; boot n0 n2; during 5s g0 on n1; n0.view.members = {n0,n1,n2}
+
+story they also join a node with a new disk that has rebooted since it was forced
+	started; n1 shuts down; boot n1; wait 1s; power off all; wait 100ms; set on_disk[n1]=no
+	boot n1; wait 1s; n1 forces quorum -> ACCEPTED; within 5s g0 on n1; power off n1
+	boot all; wait 5s; not g0 nowhere; n0.view.members = {n0,n1,n2}
+
+story a forced node that reboots alone keeps its quorum
+	started; power off all; boot n1; wait 1s; n1 forces quorum -> ACCEPTED; within 1s g0 on n1
+	power off n1; boot n1; within 5s g0 on n1; boot n0 n2; during 2s g0 on n1; all votes count
+
+story nodes with a newer configuration of the groups form no quorum beside a forced node
+	started; power off all; boot n1; wait 1s; n1 forces quorum -> ACCEPTED; within 1s g0 on n1
+	configure objects_hash=77 config_hash=78 config_generation=9; boot n0 n2; during 5s g0 on n1
+
+story a node that has left and lost its state stays out across its restarts
+	n0 is the last voter; set on_disk[n1]=no; isolate n0; boot n2
+	for t in 1ms 5ms 20ms 100ms 1s 5s: boot n1; during $t g0 on n0; n1.view.epoch = 0; power off n1
+	power off n2; boot n1 n2; during 5s g0 on n0; n1.view.epoch = 0

@@ -18,6 +18,8 @@
  * it is taken for such a leap, because the old machine may have restarted meanwhile (P11).
  */
 #define NEW_MACHINE_LEAP 100000
+/* An upper bound on a node's restarts since a copy of its state was made (V17). */
+#define LOST_RESTARTS_BOUND 1000
 
 static uint64_t *locate_stamp_filter_bit(struct core *c, ha_time stamp, uint64_t *ret_bit)
 {
@@ -176,6 +178,21 @@ static void restart_above_incarnation(struct core *c, uint64_t incarnation, uint
 		 */
 		lease_terminate(c);
 	assume_worst_case_promises(c, lease_us);
+	node_mode_start_incarnation(c);
+	c->node.first_incarnation = local_hb(c)->incarnation;
+}
+
+/*
+ * The peers ignore an incarnation below the newest that they know, and would form a quorum beside
+ * this node. A blank state says nothing about earlier leaps, so the time must outweigh them (V17).
+ */
+void state_loss_skip_unknown_incarnations(struct core *c, uint64_t elapsed_s)
+{
+	if (c->node.has_joined)
+		return;
+	local_hb(c)->incarnation +=
+		has_blank_state(c) ? NEW_MACHINE_LEAP * (elapsed_s + 1) : LOST_RESTARTS_BOUND;
+	local_hb(c)->never_joined = false;
 	node_mode_start_incarnation(c);
 	c->node.first_incarnation = local_hb(c)->incarnation;
 }

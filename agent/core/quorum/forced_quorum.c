@@ -107,11 +107,13 @@ uint8_t forced_quorum_handle_request(struct core *c, const struct request *r)
 	if (!c->lease.valid)
 		lease_terminate(c);
 	record->may_lack_records = forced_quorum_may_lack_records(c);
+	/* No other node uses this range of epochs, and it is above all that they can have used. */
+	c->membership.highest_epoch = split_next_private_epoch(c, r->value);
+	/* The upper half of that epoch is the time of the command (X11). */
+	state_loss_skip_unknown_incarnations(c, c->membership.highest_epoch >> 32);
 	record->voters = record->next_voters = node_bit(c->self);
 	record->start_needs_all = c->cfg.manual_mode;
 	c->quorum.has_had_view = true;
-	/* No other node uses this range of epochs, and it is above all that they can have used. */
-	c->membership.highest_epoch = split_next_private_epoch(c, r->value);
 	record->version = (struct record_version){c->membership.highest_epoch, 1};
 	local_hb(c)->lost_state = false;
 	local_hb(c)->startup_done = true;
