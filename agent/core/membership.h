@@ -181,6 +181,7 @@ bool state_loss_peer_is_unaware(struct core *c, uint8_t node, const struct heart
  * since its start. `elapsed_s` is the calendar time in seconds from a fixed date, or 0 if unknown.
  */
 void state_loss_skip_unknown_incarnations(struct core *c, uint64_t elapsed_s);
+void state_loss_on_view_accepted(struct core *c, node_mask members);
 void state_loss_update_recovery(struct core *c);
 /* Remembers the timestamp of a heartbeat that this node sends. Call this for every heartbeat. */
 void state_loss_record_sent_stamp(struct core *c, ha_time stamp);

@@ -87,6 +87,14 @@ story a node that has left does not start alone with a new disk (case own-8)
 		reconnect $left; the replicas can connect; during 2s g0 on $stays
 		$left.view.members = {n0,n1}
 
+story a replaced owner does not trust its data if its peer has lost its state
+	started; power off n0; wait 1s; n1 replaces its peer; n1 writes standalone
+	power off n1; wait 100ms; set on_disk[n1]=no; the replicas disconnect
+	boot all; during 3s g0 nowhere
+	n0.view.members = {n0,n1}; power off n1; during 1s g0 nowhere
+	power off n0; wait 100ms; boot all; during 3s g0 nowhere
+	the replicas can connect; wait 2s; not g0 nowhere
+
 story a running owner is not disturbed by a standby that has lost its state
 	started; power off n1; wait 100ms; set on_disk[n1]=no; the replicas disconnect; boot n1
 	during 2s g0 on n0; not n0.v0.maybe_stale

@@ -197,6 +197,16 @@ void state_loss_skip_unknown_incarnations(struct core *c, uint64_t elapsed_s)
 	c->node.first_incarnation = local_hb(c)->incarnation;
 }
 
+/*
+ * In manual mode, only the peer knows whether it has replaced this node while this node was off. A
+ * peer that has lost its state may still have the newer replica (V19).
+ */
+void state_loss_on_view_accepted(struct core *c, node_mask members)
+{
+	if (votes_await_all_nodes(c) && (members & state_loss_affected_nodes(c)))
+		replicas_mark_records_stale(c);
+}
+
 void state_loss_check_heartbeat(struct core *c, const struct heartbeat_header *h)
 {
 	const struct peer_entry *our_entry = &h->peer[c->self];

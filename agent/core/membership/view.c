@@ -313,6 +313,7 @@ static void accept_view(struct core *c, const struct view *v)
 	}
 	split_restore_votes(c, v->members);
 	down_on_view_accepted(c, v->members);
+	state_loss_on_view_accepted(c, v->members);
 	node_mask_for_each (n, v->members) {
 		c->peers[n].member_incarnation = c->peers[n].header.incarnation;
 		/* The member's earlier reports that it runs nothing no longer count (Q5). */
