@@ -701,11 +701,12 @@ static void run_housekeeping(struct agent *agent, ha_time now)
  * Returns the time allowed for the shutdown, which depends on the groups that must stop. A group
  * that is assigned to this node is included even if it has not started yet. With `for_others`,
  * groups on other nodes are included too, because the peers may need this node's vote until those
- * groups have stopped (O3).
+ * groups have stopped (O3). So is the wait for a change of the voters (V13).
  */
 static uint64_t compute_shutdown_time_us(const struct agent *agent, ha_time now, bool for_others)
 {
 	const struct config *config = agent->ctx.config;
+	uint64_t voters_us = config->timing.request_timeout_us + config->timing.lease_margin_us;
 	struct shutdown_group groups[GROUPS_MAX] = {{false, false}};
 
 	for (uint16_t g = 0; g < config->n_groups; g++) {
@@ -720,8 +721,8 @@ static uint64_t compute_shutdown_time_us(const struct agent *agent, ha_time now,
 		if (core_get_resource_state(agent->ctx.core, i, agent->ctx.self) !=
 		    RESOURCE_OFFLINE)
 			groups[config->resources[i].group].active_here = true;
-	return shutdown_timeout_us(config, groups) + 2 * config->timing.timeout_us +
-	       SHUTDOWN_MARGIN_US;
+	return shutdown_timeout_us(config, groups) + (for_others ? voters_us : 0) +
+	       2 * config->timing.timeout_us + SHUTDOWN_MARGIN_US;
 }
 
 static void set_shutdown_deadline(struct agent *agent, ha_time now)

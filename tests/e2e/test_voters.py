@@ -58,6 +58,22 @@ def test_standby_reboots_while_the_third_node_is_dead(use_cluster):
 
 
 @pytest.mark.slow
+def test_shutdown_outlasts_a_slow_change_of_the_voters(use_cluster):
+    """The voters change after a quarter of request_timeout, which is longer than any stop here."""
+    c = make_bpf_cluster(nodes=3, detection='1s', extra='request_timeout = "110s";')
+    c.groups = c.groups.replace('type = "fip";', 'type = "fip"; stop_timeout = "1s";')
+    use_cluster(c.up())
+    wait_datapath_ready(c)
+    c.power_off('n3')
+    c.wait_members('n1', ['n1', 'n2'])
+    c.signal('n2', signal.SIGTERM, tree=False)
+    c.wait('n2 to exit', lambda: c.agents['n2'].poll() is not None, limit=90)
+    assert c.agents['n2'].returncode == 0
+    wait_voters(c, 'n1', ['n1'])
+    assert not c.events('n1', 'lease-expired')
+
+
+@pytest.mark.slow
 def test_quorum_is_forced_after_the_last_voter_has_died(use_cluster):
     """Field case last-2."""
     c = use_cluster(make_bpf_cluster(nodes=3, detection='1s').up())
