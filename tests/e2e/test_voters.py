@@ -1,6 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests nodes that give up their votes, and forced quorum (docs/design/voters.md)."""
 import json
+import os
+import shutil
 import signal
 
 import pytest
@@ -110,6 +112,23 @@ def test_forced_quorum_outlasts_a_reboot(use_cluster):
     c.power_off('n2')
     c.boot('n2')
     c.wait('the group to start again', lambda: c.has_address('n2'))
+
+
+@pytest.mark.slow
+def test_other_nodes_join_a_node_that_was_forced_without_its_state(use_cluster):
+    c = use_cluster(make_bpf_cluster(nodes=3, detection='1s').up())
+    wait_datapath_ready(c)
+    for node in c.names:
+        c.power_off(node)
+    shutil.rmtree(f'{c.dir}/n2/state')
+    os.mkdir(f'{c.dir}/n2/state')
+    c.boot('n2')
+    c.wait('the command to succeed', lambda: c.cli('n2', *FORCE, check=False).returncode == 0)
+    c.wait('the group to start', lambda: c.has_address('n2'))
+    for node in 'n1', 'n3':
+        c.boot(node)
+    c.wait_members('n1', c.names)
+    assert c.address_owners() == ['n2'] and not c.events('n2', 'group-stopping')
 
 
 def force_quorum_with_data(c, node):
