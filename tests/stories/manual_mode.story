@@ -95,6 +95,17 @@ story a replaced owner does not trust its data if its peer has lost its state
 	power off n0; wait 100ms; boot all; during 3s g0 nowhere
 	the replicas can connect; wait 2s; not g0 nowhere
 
+# A failed stop lets n1 install a view, but take no lease in it. That view therefore never expires.
+story the standby's old view does not prove its replica current if the voter has lost its state
+	a volume on 2 nodes; configure manual_mode=yes; add group g1 like g0
+	add resource r2 like r1 with group=g1 deps=[]; boot all; wait 3s
+	n0 submits GROUP_MOVE of g1 on n1; wait 1s; n1 runs r2; n0 has the vote
+	set stuck[n1]={r2}; isolate n1; wait 1s; reconnect n1; wait 1s
+	isolate n1; the replicas disconnect; wait 1s; g0 on n0; n0.v0.desired.up_to_date = {n0}
+	n1.view.members = {n0,n1}; not n1 is leased; n1.v0.desired.up_to_date = {n0,n1}
+	power off n0; wait 100ms; set on_disk[n0]=no; reconnect n1; boot n0; wait 1s
+	let epoch = n1.view.epoch; n0.view.epoch = epoch; n1.v0.desired.version.epoch < epoch
+
 story a running owner is not disturbed by a standby that has lost its state
 	started; power off n1; wait 100ms; set on_disk[n1]=no; the replicas disconnect; boot n1
 	during 2s g0 on n0; not n0.v0.maybe_stale

@@ -515,7 +515,8 @@ static bool is_epoch_reserved_on_qdisk(const struct core *c, const struct view *
 /*
  * Returns the epoch of the newest view that one of `members` still has installed
  * (docs/design/volumes.md, U11). A view from before a forced quorum does not count, because the
- * absent nodes may have replaced it (V17).
+ * absent nodes may have replaced it (V17). Nor does any view count if the reduced voters have lost
+ * their state, because they needed no other member to replace it (V15).
  */
 static uint64_t newest_installed_epoch(const struct core *c, node_mask members)
 {
@@ -527,6 +528,9 @@ static uint64_t newest_installed_epoch(const struct core *c, node_mask members)
 			epoch = c->peers[n].header.installed.epoch;
 	}
 	if (c->desired.cluster.may_lack_records && epoch < c->desired.cluster.version.epoch)
+		return 0;
+	if (cluster_has_reduced_voters(&c->desired.cluster) &&
+	    !votes_is_majority(c, members & ~state_loss_affected_nodes(c)))
 		return 0;
 	return epoch;
 }
