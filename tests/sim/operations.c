@@ -695,6 +695,12 @@ static uint32_t config_serial_from_hash(uint64_t hash)
 	return (uint32_t)((hash - CONFIG_HASH) >> 8);
 }
 
+void ops_copy_config(const struct world *w, struct node *n, const struct node *from)
+{
+	apply_config_variant(w, from->config.config_hash, &n->config);
+	n->config.config_generation = from->config.config_generation;
+}
+
 /* Gives `n` the newest configuration that any running node has. */
 void ops_copy_newest_config(const struct world *w, struct node *n)
 {

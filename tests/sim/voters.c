@@ -271,8 +271,39 @@ void sim_voters_replace_owner(struct world *w)
 	}
 }
 
+/* Whether `n` stays outside because the record of `forced` names no configuration for it. */
+static bool needs_config_of(const struct world *w, const struct node *n, const struct node *forced)
+{
+	const struct cluster_desired record = get_record(w, forced);
+
+	return record.voters == node_bit(forced->id) && has_lease(w, forced) && !has_lease(w, n) &&
+	       n->config.objects_hash != forced->config.objects_hash &&
+	       record.config_hash != forced->config.config_hash;
+}
+
+/* Follows docs/troubleshooting.md, "Run on the last node". */
+static bool copy_config_of_forced_node(struct world *w)
+{
+	for (unsigned int i = 0; w->was_forced && i < w->n_nodes; i++)
+		for (unsigned int f = 0; is_present(w, i) && f < w->n_nodes; f++) {
+			struct node *n = &w->node[i];
+
+			if (!is_present(w, f) || !needs_config_of(w, n, &w->node[f]))
+				continue;
+			sim_trace(w, n->id, "gets the configuration of n%u", f);
+			invariant_on_departure(w, n);
+			node_crash(w, n, false);
+			ops_copy_config(w, n, &w->node[f]);
+			node_boot(w, n);
+			return true;
+		}
+	return false;
+}
+
 bool sim_voters_admin_repair(struct world *w)
 {
+	if (copy_config_of_forced_node(w))
+		return true;
 	if (!is_voter_missing(w) || w->now < w->repair_at + 4 * w->s->config.timeout_us)
 		return false;
 	for (uint8_t i = 0; i < w->n_nodes; i++) {
@@ -297,6 +328,7 @@ void sim_voters_on_logged_event(struct world *w, const struct event *e)
 	if (e->id != EVENT_QUORUM_FORCED)
 		return;
 	w->stats.quorums_forced++;
+	w->was_forced = true;
 	node_mask_for_each (i, (node_mask)e->arg[0])
 		sim_fence_record_down(w, i, w->inv.history[i].incarnation);
 	/* If the node claims to know all records, no command may be lost (I5). */

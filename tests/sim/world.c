@@ -95,7 +95,7 @@ static void reset_world(struct world *w)
 	w->n_commands = 0;
 	w->n_repairs = 0;
 	w->next_repair = 0;
-	w->quarantine_seen = w->absent_nodes_returned = false;
+	w->quarantine_seen = w->absent_nodes_returned = w->was_forced = false;
 	w->ever_left = 0;
 	w->next_replacement = 0;
 	w->retry_us = 0;

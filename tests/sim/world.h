@@ -342,6 +342,7 @@ struct world {
 	bool steady;
 	bool quarantine_seen;
 	bool absent_nodes_returned; /* with schedule.last_node */
+	bool was_forced;	    /* An administrator has forced a quorum in this schedule. */
 	node_mask ever_left;	    /* nodes that have stopped cleanly at some time */
 	uint64_t next_replacement;  /* earliest time for sim_voters_replace_owner() to act again */
 	uint64_t retry_us;	    /* longest retry delay of a failed group (G20) */
@@ -540,6 +541,8 @@ void ops_fetch_missing_configs(struct world *w);
  * machine with the files of a working node.
  */
 void ops_copy_newest_config(const struct world *w, struct node *n);
+/* Gives `n`, whose daemon must not be running, the configuration of `from`. */
+void ops_copy_config(const struct world *w, struct node *n, const struct node *from);
 bool ops_admin_repair(struct world *w);
 bool ops_find_undo_command(const struct world *w, struct sim_command *ret);
 void ops_check_logged_event(struct world *w, const struct node *n, const struct event *e);
