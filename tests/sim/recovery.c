@@ -795,7 +795,8 @@ static bool has_queued_command(const struct world *w)
 	for (size_t i = 0; i < w->n_commands; i++) {
 		const struct node *n = &w->node[w->command[i].node];
 
-		if (w->command[i].awaiting_reply && n->core && w->command[i].run_id == n->run_id)
+		if (w->command[i].awaiting_reply && n->core && w->command[i].run_id == n->run_id &&
+		    !world_is_node_gone(w, n->id))
 			return true;
 	}
 	return false;
@@ -812,8 +813,11 @@ static void check_recovery(struct world *w)
 	}
 	w->quarantine_seen = w->quarantine_seen || recovery_quarantined_nodes(w);
 	if (!w->recovered) {
-		if (!done || !has_queued_command(w))
-			track_recovery_progress(w, done, reason);
+		if (done && has_queued_command(w)) {
+			(void)snprintf(reason, sizeof(reason), "a command has no reply");
+			done = false;
+		}
+		track_recovery_progress(w, done, reason);
 		return;
 	}
 	if (done)
