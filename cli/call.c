@@ -162,14 +162,16 @@ static enum cli_exit report_rejected_request(struct cli *cli, const json_t *p)
 {
 	const char *message = field_get_string(p, "message"),
 		   *answer = field_get_string(p, "outcome");
+	/* Such a command may have taken effect (N4). */
+	bool unconfirmed = strcmp(answer, "timeout") == 0 || strcmp(answer, "store-failed") == 0;
 	enum cli_exit code = CLI_FAILED;
 
 	if (strcmp(answer, "timeout") == 0)
 		code = CLI_TIMEOUT;
 	else if (strcmp(answer, "no-quorum") == 0)
 		code = CLI_DOWN;
-	return cli_report_error(cli, code, *answer ? answer : "Refused", "refused: %s",
-				*message ? message : answer);
+	return cli_report_error(cli, code, *answer ? answer : "Refused", "%s%s",
+				unconfirmed ? "" : "refused: ", *message ? message : answer);
 }
 
 /* Returns the error name without the interface, or "" if it belongs to another interface. */

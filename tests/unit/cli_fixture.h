@@ -161,6 +161,10 @@ static inline void handle_change_command(struct varlink_call *call, json_t *para
 		varlink_reply_error(call, "io.holdfast.Agent.Refused",
 				    json_pack("{s:s, s:s}", "outcome", "no-target", "message",
 					      "no server can take group refused"));
+	} else if (strcmp(name, "unstored") == 0) {
+		varlink_reply_error(call, "io.holdfast.Agent.Refused",
+				    json_pack("{s:s, s:s}", "outcome", "store-failed", "message",
+					      "group unstored: not confirmed"));
 	} else if (strcmp(name, "idle") == 0) {
 		varlink_reply(call, json_pack("{s:s, s:s}", "outcome", "nothing-to-do", "progress",
 					      "group idle is online on alpha"));

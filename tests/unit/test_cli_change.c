@@ -27,6 +27,8 @@ TEST(group_and_node_commands)
 	expect_cli("node stop nope", CLI_FAILED, NULL, "there is no node 'nope'");
 	expect_cli("group move refused", CLI_FAILED, NULL,
 		   "refused: no server can take group refused\n");
+	expect_cli("group move unstored", CLI_FAILED, NULL,
+		   "holdfast: group unstored: not confirmed");
 	expect_cli("node start alpha", CLI_FAILED, NULL, "holdfastd does not support 'node start'");
 	expect_cli("group stop slow --timeout 0.05", CLI_TIMEOUT, NULL,
 		   "group 'slow': timed out waiting for a reply");
