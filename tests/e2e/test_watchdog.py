@@ -246,6 +246,16 @@ def test_watchdog_lost_lease(use_cluster):
 
 
 @pytest.mark.slow
+def test_missing_watchdog_does_not_end_daemon_for_good(use_cluster):
+    """The driver may be loaded late, so the exit status must be one that systemd retries."""
+    c = use_cluster(WatchdogCluster()).up(start=False)
+    c.write_config('n1', c.config_text('n1').replace(c.device.path, f'{c.dir}/late'))
+    c.start('n1')
+    code = c.agents['n1'].wait(120)
+    check(code == 1, f'exit status {code}')
+
+
+@pytest.mark.slow
 def test_watchdog_in_use(use_cluster):
     """If another process has the device open, the daemon names that process, and starts only if no
     group needs the watchdog.

@@ -173,7 +173,11 @@ static int fail_if_watchdog_required(const struct daemon_watchdog *watchdog, int
 			continue;
 		log_err("cannot start: %s, and group %s requires a watchdog", watchdog->error,
 			watchdog->ctx->config->groups[g].name);
-		return r;
+		if (r != -ENOENT)
+			return r;
+		/* The driver may still be loaded, and systemd does not retry a missing file. */
+		(void)sleep(1); /* The restarts would otherwise flood the journal. */
+		return -ENODEV;
 	}
 	return 0;
 }
