@@ -5,7 +5,10 @@
  */
 #include "cli/setup/internal.h"
 
+#include "include/config.h"
+#include "include/net.h"
 #include "include/proc.h"
+#include "lib/util/address.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"
 #include "lib/util/errmsg.h"
@@ -68,6 +71,36 @@ void install_undo_files(const json_t *files)
 		restore_previous_file(json_object_iter_key(i));
 }
 
+static bool is_link_address(const struct config *config, const char *address)
+{
+	char text[INET6_ADDRSTRLEN];
+
+	for (uint8_t n = 0; n < config->n_nodes; n++)
+		for (uint8_t k = 0; k < config->n_links; k++)
+			if (strcmp(address_format(&config->nodes[n].link[k], text), address) == 0)
+				return true;
+	return false;
+}
+
+/* The configuration names each link by its address, so the link ends with the lease. */
+static void warn_about_leased_links(const char *text)
+{
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	_cleanup_free_ struct net_local_address *local = NULL;
+	struct config *config = NULL;
+	int n = net_list_addresses(&local);
+
+	if (!text || !report || config_load_text(SETUP_CONFIG, text, &config, report) < 0)
+		return;
+	for (int i = 0; i < n; i++)
+		if (!local[i].permanent && is_link_address(config, local[i].text))
+			log_warning("the heartbeat address %s of this machine is leased (DHCP or "
+				    "SLAAC). The link fails if the address changes or expires. "
+				    "Configure it as a static address",
+				    local[i].text);
+	(void)config_free(config);
+}
+
 int install_files(const json_t *files, char errmsg[SETUP_ERRMSG_SIZE])
 {
 	json_t *all = (json_t *)files, *done = json_object();
@@ -86,6 +119,8 @@ int install_files(const json_t *files, char errmsg[SETUP_ERRMSG_SIZE])
 	}
 	if (r < 0)
 		install_undo_files(done);
+	else
+		warn_about_leased_links(json_string_value(json_object_get(files, SETUP_CONFIG)));
 	json_decref(done);
 	return r;
 }

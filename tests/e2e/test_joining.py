@@ -226,6 +226,19 @@ def test_setup_and_join(use_cluster):
 
 
 @pytest.mark.slow
+def test_setup_and_join_warn_about_leased_addresses(use_cluster):
+    c = use_cluster(SetupMachines(links=2))
+    c.make_net()
+    c.ip('n1', 'addr change 10.1.0.1/24 dev eth1 valid_lft 3600 preferred_lft 3600')
+    c.ip('n2', 'addr change 10.0.0.2/24 dev eth0 valid_lft 3600 preferred_lft 3600')
+    setup = c.begin('n1', 'setup', '--yes', '--ip', '10.0.0.100/24')
+    joined = c.begin_join('n2', *c.command())
+    check(c.ended(setup, 'setup') == 0 and c.ended(joined, 'join') == 0, c.said('n1', 'setup'))
+    for said, leased in (c.said('n1', 'setup'), '10.1.0.1'), (c.said('n2', 'join'), '10.0.0.2'):
+        check(re.findall(r'address (\S+) .*DHCP', said) == [leased], said)
+
+
+@pytest.mark.slow
 def test_setup_skips_link_on_same_device(use_cluster):
     """Setup skips a second link on the same device. The second network of n2 is stacked on its
     first interface, like a VLAN on a bond.
