@@ -678,6 +678,18 @@ struct request_reply {
 	uint8_t code; /* enum reply_code */
 };
 
+/*
+ * What a node knows about the disks with its state directory and its programs (P12). The values are
+ * part of the wire format.
+ */
+enum system_disk {
+	SYSTEM_DISK_UNKNOWN, /* There is no recent result, or the node does not check. */
+	SYSTEM_DISK_SOUND,
+	SYSTEM_DISK_SUSPECT, /* A check has recently failed or taken long. */
+	SYSTEM_DISK_FAILED,
+	SYSTEM_DISK_COUNT_
+};
+
 /* The fixed part of a heartbeat: the sender's membership, lease and configuration state. */
 struct heartbeat_header {
 	uint64_t incarnation;
@@ -750,8 +762,9 @@ struct heartbeat_header {
 	 * Version 0.10.0 does neither (docs/design/parking.md, L35).
 	 */
 	bool knows_continuity;
-	bool may_continue; /* An instance on the sender may outlast a lease (L32). */
-	uint8_t n_peers;   /* entries in `peer`: all configured nodes, including the sender */
+	bool may_continue;   /* An instance on the sender may outlast a lease (L32). */
+	uint8_t system_disk; /* enum system_disk */
+	uint8_t n_peers;     /* entries in `peer`: all configured nodes, including the sender */
 	struct peer_entry peer[NODES_MAX];
 	struct request request; /* the request that the sender forwards to the coordinator */
 	uint8_t n_replies;

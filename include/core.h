@@ -73,6 +73,7 @@ enum core_event_type {
 	CORE_EVENT_UPGRADE,	/* A package manager is stopping or restarting a resource (G98). */
 	CORE_EVENT_LEAK,	/* the result of a check of an isolated resource (K23) */
 	CORE_EVENT_RESERVATION, /* result of CORE_ACTION_READ_RESERVATION */
+	CORE_EVENT_SYSTEM_DISK, /* The state of this node's system disk has changed (P12). */
 	CORE_EVENT_TYPE_COUNT_
 };
 
@@ -235,6 +236,10 @@ struct core_event {
 			ha_time sent_at;  /* as in the action */
 			const char *text; /* why not, or NULL */
 		} reservation;
+		struct {
+			uint8_t state;	  /* enum system_disk */
+			const char *text; /* the device and its error, or NULL */
+		} system_disk;
 		struct {
 			uint8_t kind;	/* enum request_kind */
 			uint8_t target; /* node or NODE_NONE */
@@ -848,8 +853,9 @@ struct core_peer_info {
 	uint8_t phase;
 	/* the peer's report about its own network, from its newest heartbeat */
 	struct connectivity connectivity;
-	bool store_failed; /* The peer's last write of its state file has failed. */
-	bool lacks_lease;  /* The peer has no lease now, because grants reach it too late (L21). */
+	bool store_failed;   /* The peer's last write of its state file has failed. */
+	uint8_t system_disk; /* enum system_disk, from the peer's newest heartbeat */
+	bool lacks_lease; /* The peer has no lease now, because grants reach it too late (L21). */
 	/* The round-trip time to the peer if it is too long for lease renewal (L20), or else 0. */
 	uint64_t delay_us;
 };

@@ -91,9 +91,9 @@ struct core_group_config {
 	/* Every node in `nodes` has a watchdog, without which it may not run the group (W1, W3). */
 	bool needs_watchdog;
 	/*
-	 * For a group with a volume whose disk hangs (U15c). `lease_suffices`: the group may start
-	 * elsewhere once its node has no lease. `reset_action` is the enum final_action with which
-	 * the node ends the group otherwise, or FINAL_NONE.
+	 * For a group that cannot stop because of a disk (U15c, G100a). `lease_suffices`: the group
+	 * may start elsewhere once its node has no lease. `reset_action` is the enum final_action
+	 * with which the node ends the group otherwise, or FINAL_NONE.
 	 */
 	bool lease_suffices;
 	uint8_t reset_action;

@@ -50,7 +50,12 @@ enum event_id {
 	EVENT_PORT_FREE = 131,
 	EVENT_ARBITER_UNREACHABLE = 132, /* The arbiter has not answered this node for a while. */
 	EVENT_ARBITER_REACHABLE = 133,
-	EVENT_QUORUM_DISK_LOST = 140, /* The quorum disk does not respond. */
+	EVENT_SYSTEM_DISK_FAILED = 134,
+	EVENT_SYSTEM_DISK_RECOVERED = 135,
+	EVENT_SYSTEM_DISK_MOVE = 136,	  /* A group leaves a node with a failed disk (G100). */
+	EVENT_SYSTEM_DISK_HANDOVER = 137, /* The group cannot stop, so its node makes way. */
+	EVENT_SYSTEM_DISK_WAIT = 138,	  /* The group cannot stop, and has to wait (G100a). */
+	EVENT_QUORUM_DISK_LOST = 140,	  /* The quorum disk does not respond. */
 	EVENT_QUORUM_DISK_RECOVERED = 141,
 	/* This node has acquired the disk lock and counts the disk's vote. */
 	EVENT_DISK_LOCK_ACQUIRED = 142,

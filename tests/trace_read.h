@@ -185,6 +185,8 @@ static inline bool is_event_valid(const struct hb_limits *limits, const struct c
 	case CORE_EVENT_STORAGE:
 		return e->storage.group < limits->n_groups &&
 		       e->storage.access < STORAGE_ACCESS_COUNT_;
+	case CORE_EVENT_SYSTEM_DISK:
+		return e->system_disk.state < SYSTEM_DISK_COUNT_;
 	case CORE_EVENT_LEAK:
 		return e->leak.resource < limits->n_resources;
 	case CORE_EVENT_RESERVATION:

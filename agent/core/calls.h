@@ -115,6 +115,7 @@ node_mask node_set_staying_without(const struct core *c, unsigned int node);
 bool node_has_reboot_lock(const struct core *c, unsigned int node);
 bool node_has_critical_error(const struct core *c, unsigned int node);
 bool node_has_monitor_error(const struct core *c, unsigned int node);
+bool node_has_failed_system_disk(const struct core *c, unsigned int node);
 bool node_local_groups_offline(const struct core *c);
 /* Whether `node` reports a group that has neither stopped nor failed to stop. */
 bool node_has_active_groups(const struct core *c,
@@ -165,6 +166,8 @@ enum durability records_durability(const struct core *c);
  * view will know these records (docs/design/volumes.md, U4a).
  */
 bool records_survive_view_change(const struct core *c);
+/* Whether the disks of `nodes` would be enough for records_survive_view_change(). */
+bool records_survive_on(const struct core *c, node_mask nodes);
 
 /* ---- agent/core/restore.c: records from a previous run ---- */
 void restore_initial_state(struct core *c, const struct durable_state *durable);
@@ -226,6 +229,7 @@ bool request_set_group_target(struct core *c, uint16_t group, uint8_t target, ui
 /* ---- agent/core/persist.c: writing the durable state ---- */
 void persist_start_write_if_needed(struct core *c);
 void persist_on_write_done(struct core *c, uint64_t generation, int result);
+void persist_on_system_disk_report(struct core *c, const struct core_event *event);
 
 /* ---- agent/core/core.c: life cycle ---- */
 _must_check_ int core_config_validate(const struct core_config *cfg);

@@ -286,6 +286,9 @@ static bool dispatch_resource_event(struct core *c, const struct core_event *eve
 	case CORE_EVENT_STORAGE:
 		storage_loss_on_report(c, event);
 		break;
+	case CORE_EVENT_SYSTEM_DISK:
+		persist_on_system_disk_report(c, event);
+		break;
 	case CORE_EVENT_UNMANAGED:
 		unmanaged_on_probe_result(c, event);
 		break;

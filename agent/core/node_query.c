@@ -225,6 +225,11 @@ bool node_has_monitor_error(const struct core *c, unsigned int node)
 	return node_mask_has(c->monitors.error_on, node);
 }
 
+bool node_has_failed_system_disk(const struct core *c, unsigned int node)
+{
+	return c->peers[node].header.system_disk == SYSTEM_DISK_FAILED;
+}
+
 bool core_may_write_records(const struct core *c)
 {
 	return is_coordinator(c) && node_has_accepted_view(c, c->self) && c->desired.recommitted &&

@@ -85,6 +85,21 @@ void persist_on_write_done(struct core *c, uint64_t generation, int result)
 	core_set_pending(c, TODO_PLACE);
 }
 
+void persist_on_system_disk_report(struct core *c, const struct core_event *event)
+{
+	bool failed = event->system_disk.state == SYSTEM_DISK_FAILED;
+
+	if (event->system_disk.state >= SYSTEM_DISK_COUNT_)
+		return;
+	if (failed && !node_has_failed_system_disk(c, c->self))
+		core_set_event_text(core_log(c, EVENT_SYSTEM_DISK_FAILED, c->self),
+				    event->system_disk.text);
+	else if (!failed && node_has_failed_system_disk(c, c->self))
+		core_log(c, EVENT_SYSTEM_DISK_RECOVERED, c->self);
+	local_hb(c)->system_disk = event->system_disk.state;
+	core_set_pending(c, TODO_PLACE);
+}
+
 static void export_volume_records(const struct core *c, struct durable_state *ret)
 {
 	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)

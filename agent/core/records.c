@@ -171,6 +171,14 @@ struct record_version records_next_version(struct core *c)
 				       .counter = ++c->desired.version_counter};
 }
 
+bool records_survive_on(const struct core *c, node_mask nodes)
+{
+	node_mask members = local_hb(c)->installed.members;
+
+	return nodes == members || votes_is_majority(c, nodes) ||
+	       (votes_is_fencing_split(c, nodes) && !(votes_voting_nodes(c) & ~members));
+}
+
 bool records_survive_view_change(const struct core *c)
 {
 	node_mask members = local_hb(c)->installed.members, kept = 0;
@@ -184,8 +192,7 @@ bool records_survive_view_change(const struct core *c)
 			return false;
 		kept |= h->durable_digest == local_hb(c)->desired_digest ? node_bit(n) : 0;
 	}
-	return kept == members || votes_is_majority(c, kept) ||
-	       (votes_is_fencing_split(c, kept) && !(votes_voting_nodes(c) & ~members));
+	return records_survive_on(c, kept);
 }
 
 enum durability records_durability(const struct core *c)

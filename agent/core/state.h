@@ -441,7 +441,7 @@ struct group {
 	bool leak_unstored; /* A proven leak was found here, and is not in the record yet (K23). */
 	/* when a member that was serving the group released it; ZERO: none did (G29) */
 	ha_time released_at;
-	/* The disk of one of the group's volumes hangs on this node (U15b); ZERO: it does not. */
+	/* A hung or failed disk keeps the group from stopping here (U15b, G100a); ZERO: no. */
 	ha_time hung_since, hand_over_at;
 	bool hang_logged;
 	bool abandoned; /* This node gave up its lease, because the group cannot stop (U15c). */

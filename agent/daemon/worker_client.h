@@ -11,7 +11,8 @@
 enum worker_queue_id {
 	WORKER_QUEUE_DISK,
 	WORKER_QUEUE_NETWORK,
-	WORKER_QUEUE_CHECK, /* periodic checks, which must not delay a configuration change */
+	WORKER_QUEUE_CHECK,	  /* periodic checks, which must not delay a configuration change */
+	WORKER_QUEUE_SYSTEM_DISK, /* its check must neither wait for other jobs nor hold them up */
 	WORKER_QUEUE_COUNT_
 };
 

@@ -555,6 +555,8 @@ static _Noreturn void fail_with_rejection_reason(const struct request_context *r
 		reason = health_input_prereq_message(req, c->group, c->target);
 		if (c->target < req->health->n_nodes && req->health->nodes[c->target].lacks_lease)
 			reason = "its heartbeat latency is too high to hold a lease";
+		if (c->target < req->health->n_nodes && req->health->nodes[c->target].failed_disk)
+			reason = "its system disk has failed";
 	}
 	if (code == REPLY_BUSY)
 		fail_with_competing_command(req, c, name);

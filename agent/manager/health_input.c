@@ -144,6 +144,8 @@ static void collect_node_health(const struct request_context *req, uint8_t n,
 	fact->storage_problem = req->shm->nodes[n].storage.problem;
 	fact->restart_problem = req->shm->nodes[n].restart_problem;
 	fact->store_failed = info.store_failed;
+	if (info.system_disk == SYSTEM_DISK_FAILED)
+		fact->failed_disk = req->shm->nodes[n].failed_disk;
 	collect_down_links(req, n);
 	collect_unreachable_hints(req, n);
 }

@@ -880,16 +880,17 @@ static void encode_continuity_section(struct codec *c, const struct heartbeat_he
 {
 	uint8_t *section = wire_section_begin(c, SECTION_CONTINUITY);
 
-	codec_put_u8(c, header->may_continue);
+	codec_put_u8(c, (uint8_t)(header->system_disk << 1 | header->may_continue));
 	wire_section_end(c, section);
 }
 
 static bool decode_continuity_section(const uint8_t *data, size_t n, struct heartbeat_header *ret)
 {
-	if (n != 1 || data[0] > 1)
+	if (n != 1 || data[0] >> 1 >= SYSTEM_DISK_COUNT_)
 		return false;
 	ret->knows_continuity = true;
-	ret->may_continue = data[0];
+	ret->may_continue = data[0] & 1;
+	ret->system_disk = data[0] >> 1;
 	return continuity_section_size(ret) > 0;
 }
 
@@ -993,6 +994,7 @@ _codec_fast_ bool hb_wire_body_decode(const uint8_t *data, size_t n, const struc
 	ret->header.objects_hash = 0;
 	ret->header.macs = (struct mac_list){};
 	ret->header.knows_continuity = ret->header.may_continue = false;
+	ret->header.system_disk = SYSTEM_DISK_UNKNOWN;
 	ret->first_group = ret->n_groups = 0;
 	ret->first_resource = ret->n_resources = 0;
 	ret->first_node = ret->n_nodes = 0;

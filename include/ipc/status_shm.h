@@ -106,6 +106,7 @@ struct shm_node {
 	struct network_problems network;
 	struct node_storage storage;
 	char restart_problem[EVENT_TEXT_SIZE]; /* why the node would not rejoin (P10), or "" */
+	char failed_disk[EVENT_TEXT_SIZE]; /* the last failure of its system disk (P12), or "" */
 };
 
 enum fence_device_state { FENCE_DEVICE_UNKNOWN, FENCE_DEVICE_NORMAL, FENCE_DEVICE_ERROR };

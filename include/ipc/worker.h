@@ -37,6 +37,8 @@
  *       Writes the text to DIRECTORY/fence-verification (agent/daemon/fence/ledger.h).
  *   restart FILE RUN_DIRECTORY
  *       Fails with the reason if the node would not rejoin after a restart (P10).
+ *   disks DIRECTORY
+ *       Replies with a struct system_disk_reading for each enum system_disk_role (P12).
  *   missing
  *       Finds the missing prerequisites of groups (G16); see enum prereq_need.
  */
@@ -71,6 +73,15 @@ _must_check_ int worker_read_applied_marker(const char *directory, struct config
 /* Parses exactly 16 hexadecimal digits. Returns 0 or -EINVAL. */
 _must_check_ int worker_parse_config_hash(const char *text, uint64_t *ret);
 _must_check_ int worker_parse_applied_marker(const char *text, struct config_applied *ret);
+
+/* The job "disks". It has no timeout, so that a hung disk holds up only one process. */
+enum system_disk_role { SYSTEM_DISK_STATE, SYSTEM_DISK_PROGRAMS, SYSTEM_DISK_ROLE_COUNT_ };
+
+struct system_disk_reading {
+	int error;		   /* 0, or the errno of the failed call */
+	unsigned int major, minor; /* of the block device; 0 if there is none */
+	char name[60];		   /* such as "/dev/sda2 on /var"; "" if the mount was not found */
+};
 
 /*
  * The job "missing".

@@ -162,10 +162,14 @@ static enum resource_recheck choose_recheck(const struct resource_config *resour
 	return resource_has_probe(resource) ? RECHECK_PROBE : RECHECK_STOP;
 }
 
-/* After a panic, the other nodes fence this node, and power it on again (U15c, X15). */
+/*
+ * After a panic, the other nodes fence this node, and power it on again (U15c, X15). Without
+ * fencing, a reset ends a failed stop only if the group relies on the watchdog (Q4).
+ */
 static uint8_t choose_reset_action(const struct config *config, uint16_t group)
 {
-	if (!config_group_has_volume(config, group))
+	if (!config_group_has_volume(config, group) && config->takeover != TAKEOVER_FENCE &&
+	    !config_group_has_watched_services(config, group))
 		return FINAL_NONE;
 	if (config->watchdog.device)
 		return FINAL_WATCHDOG_RESET;

@@ -17,8 +17,8 @@ static const struct event_info catalogue[] = {
 	{EVENT_AGENT_STALLED, EVENT_WARNING, "agent-stalled", {"time without CPU"},
 	 "{origin} was overloaded or paused: holdfastd got no CPU time for {0time}{text}"},
 	{EVENT_STORE_FAILED, EVENT_ERROR, "store-failed", {"errno"},
-	 "{origin} cannot write its state directory: {0errno}{text}. Running groups are not "
-	 "affected, but a failover may have to wait until this is repaired"},
+	 "{origin} cannot write its state directory: {0errno}{text}. Commands are rejected, and "
+	 "a failover may have to wait until this is repaired"},
 	{EVENT_STORE_RECOVERED, EVENT_NOTICE, "store-recovered", {NULL},
 	 "{origin} can write its state directory again{text}"},
 	{EVENT_NO_REALTIME, EVENT_WARNING, "no-realtime", {"errno"},
@@ -101,6 +101,18 @@ static const struct event_info catalogue[] = {
 	 "another node if that node can still reach an arbiter}"},
 	{EVENT_ARBITER_REACHABLE, EVENT_NOTICE, "arbiter-reachable", {NULL},
 	 "{origin} can ping the arbiter{named} again"},
+	{EVENT_SYSTEM_DISK_FAILED, EVENT_ERROR, "system-disk-failed", {NULL},
+	 "the system disk of {origin} has failed{text}"},
+	{EVENT_SYSTEM_DISK_RECOVERED, EVENT_NOTICE, "system-disk-recovered", {NULL},
+	 "the system disk of {origin} works again{text}"},
+	{EVENT_SYSTEM_DISK_MOVE, EVENT_ERROR, "system-disk-move", {"next owner"},
+	 "the system disk of {node} has failed, so group {group} moves to {0node}{text}"},
+	{EVENT_SYSTEM_DISK_HANDOVER, EVENT_ERROR, "system-disk-handover", {"next owner"},
+	 "the system disk of {node} has failed, and group {group} cannot stop there. {node} makes "
+	 "way for {0node}{text}"},
+	{EVENT_SYSTEM_DISK_WAIT, EVENT_ERROR, "system-disk-wait", {NULL},
+	 "the system disk of {node} has failed, and group {group} can neither stop there nor start "
+	 "elsewhere{text}. Switch {node} off, and then run: holdfast fence confirm {node}"},
 	{EVENT_QUORUM_DISK_LOST, EVENT_WARNING, "quorum-disk-lost",
 	 {"time since the last successful I/O"},
 	 "{origin} cannot read or write the quorum disk{text}. Its groups keep running, but will "

@@ -124,6 +124,8 @@ story reasons why a node's heartbeats are rejected
 story problems of a member
 	five nodes; set store_ok=no; it is DEGRADED with "cannot write its state directory"
 	five nodes; set n1.store_failed=yes; it is DEGRADED with "node n1 cannot write its state"
+	five nodes; set n1.failed_disk="/dev/sda1 on /" n1.reachable=yes n1.store_failed=yes
+	it is DEGRADED with "the system disk of node n1 has failed: /dev/sda1 on /"
 	five nodes; set n1.leaving=yes; it is MAINTENANCE with "node n1 is stopping"
 	five nodes; set n1.command_error="it does not answer" channel_port=7411
 	it is DEGRADED with "commands cannot be forwarded to node n1: it does not answer. \

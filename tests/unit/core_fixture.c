@@ -72,8 +72,10 @@ static void send_heartbeat(struct world *w, uint8_t from)
 				(struct peer_entry){.incarnation = 1ULL << 40, .reachable = true};
 		if (w->no_answers[from])
 			d->vector.header.n_replies = 0;
-		if (w->previous_release[from])
+		if (w->previous_release[from]) {
 			d->vector.header.knows_continuity = d->vector.header.may_continue = false;
+			d->vector.header.system_disk = SYSTEM_DISK_UNKNOWN;
+		}
 		memcpy(d->rows.desired_groups, v->desired_groups,
 		       v->n_groups * sizeof *v->desired_groups);
 		memcpy(d->rows.observed_groups, v->observed_groups,

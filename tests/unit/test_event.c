@@ -169,12 +169,12 @@ static const struct format_case text_cases[] = {
 	 "n1 was overloaded or paused: holdfastd got no CPU time for an unknown time",
 	 NULL},
 	{{.id = EVENT_STORE_FAILED, .arg = {ENOSPC}},
-	 "n1 cannot write its state directory: No space left on device. Running groups are not "
-	 "affected, but a failover may have to wait until this is repaired",
+	 "n1 cannot write its state directory: No space left on device. Commands are rejected, "
+	 "and a failover may have to wait until this is repaired",
 	 NULL},
 	{{.id = EVENT_STORE_FAILED, .origin = 1, .arg = {UINT64_MAX}, .text = "state"},
-	 "n2 cannot write its state directory: unknown error: state. Running groups are not "
-	 "affected, but a failover may have to wait until this is repaired",
+	 "n2 cannot write its state directory: unknown error: state. Commands are rejected, "
+	 "and a failover may have to wait until this is repaired",
 	 NULL},
 	{{.id = EVENT_STARTUP_WAIT, .arg = {10000000, 6}},
 	 "waiting up to 10 s for all nodes to join before starting groups. Missing: n2, n3",

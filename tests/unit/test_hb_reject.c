@@ -25,6 +25,7 @@ static struct sample *make_sample(void)
 	rng_heartbeat(&rng, &SMALL_LIMITS, true, &s.rows, &s.v);
 	s.rows.fences[0].check = FENCE_CHECK_NORMAL; /* Forces a fence section into the datagram. */
 	s.v.header.knows_continuity = s.v.header.may_continue = false; /* Tests append sections. */
+	s.v.header.system_disk = SYSTEM_DISK_UNKNOWN;
 	s.n = hb_wire_encode_heartbeat(&s.v, &SMALL_LIMITS, &s.keys, &cursor, s.datagram);
 	return &s;
 }
@@ -203,7 +204,8 @@ TEST(continuity_section_is_checked)
 {
 	assert_int_equal(decode_with_continuity(1, 0), HB_OK);
 	assert_int_equal(decode_with_continuity(1, 1), HB_OK);
-	assert_int_equal(decode_with_continuity(1, 2), HB_DROP_FORMAT);
+	assert_int_equal(decode_with_continuity(1, 7), HB_OK);
+	assert_int_equal(decode_with_continuity(1, 8), HB_DROP_FORMAT);
 	assert_int_equal(decode_with_continuity(0, 0), HB_DROP_FORMAT);
 	assert_int_equal(decode_with_continuity(2, 0), HB_DROP_FORMAT);
 }

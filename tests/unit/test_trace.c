@@ -320,6 +320,7 @@ static const struct core_event samples[] = {
 	 .prereq = {0, PREREQ_NO_LINK, true, true, 300000, "no carrier"}},
 	{.type = CORE_EVENT_LEAK, .leak = {1, LEAK_PROVEN, "docker"}},
 	{.type = CORE_EVENT_RESERVATION, .reservation = {1, true, {77}, "n2 has taken the disk"}},
+	{.type = CORE_EVENT_SYSTEM_DISK, .system_disk = {SYSTEM_DISK_FAILED, "/dev/sda1 on /"}},
 	{.type = CORE_EVENT_UNMANAGED, .unmanaged = {1, UNMANAGED_RUNNING, "by hand"}},
 	{.type = CORE_EVENT_ARBITER, .arbiter = {{5}}},
 	{.type = CORE_EVENT_ADDRESS_PROBED,

@@ -35,6 +35,7 @@ static void damping_record_move(const struct core *c, struct flap_damping *d)
 
 /*
  * Whether the group runs on its owner and nowhere else, so that it could be reassigned immediately.
+ * On a failed system disk, a start or restart may never end, so the move does not wait for it.
  */
 static bool is_group_movable(const struct core *c, uint16_t group)
 {
@@ -43,8 +44,11 @@ static bool is_group_movable(const struct core *c, uint16_t group)
 
 	if (core_has_unresponsive_member(c) || group_in_maintenance_mode(c, group) ||
 	    record->target_state != TARGET_ONLINE || record->owner == NODE_NONE ||
-	    colocation_move_is_pending(record) ||
-	    c->peers[record->owner].groups[group].state != GROUP_ONLINE)
+	    colocation_move_is_pending(record))
+		return false;
+	if (c->peers[record->owner].groups[group].state != GROUP_ONLINE &&
+	    (!node_has_failed_system_disk(c, record->owner) ||
+	     node_has_failed_group(c, group, record->owner)))
 		return false;
 	node_mask_for_each (n, local_hb(c)->installed.members & ~node_bit(record->owner)) {
 		if (c->peers[n].groups[group].state != GROUP_OFFLINE ||
@@ -210,9 +214,47 @@ static bool move_to_good_replica(struct core *c, uint16_t group)
 }
 
 /*
+ * Returns whether the nodes with working disks can store a volume's record. The next owner could
+ * otherwise not write without the old one, and the move would end the service (U4).
+ */
+static bool can_store_replica_records(const struct core *c, uint16_t group)
+{
+	node_mask storing = 0;
+	unsigned int n;
+
+	node_mask_for_each (n, local_hb(c)->installed.members)
+		if (!c->peers[n].header.store_failed &&
+		    c->peers[n].header.system_disk < SYSTEM_DISK_SUSPECT)
+			storing |= node_bit(n);
+	colocation_for_each (g, c, group)
+		if (switchover_group_has_replicas(c, g))
+			return records_survive_on(c, storing);
+	return true;
+}
+
+/* The disks of all nodes may be on the same storage, so an unknown one is no target (G100). */
+static bool move_to_sound_system_disk(struct core *c, uint16_t group)
+{
+	uint8_t owner = c->desired.groups[group].owner, target;
+	node_mask sound = 0;
+	unsigned int n;
+
+	node_mask_for_each (n, local_hb(c)->installed.members)
+		if (c->peers[n].header.system_disk == SYSTEM_DISK_SOUND &&
+		    switchover_check_colocated(c, group, node_bit(n)) == SWITCHOVER_SAFE)
+			sound |= node_bit(n);
+	target = placement_select_among(c, group, sound);
+	if (target == NODE_NONE || !can_store_replica_records(c, group) ||
+	    !request_set_group_target(c, group, target, CAUSE_LINK))
+		return false;
+	core_log_group(c, EVENT_SYSTEM_DISK_MOVE, group, owner, target);
+	return true;
+}
+
+/*
  * Starts a move in these cases: clients cannot reach the group and another node is certainly better
- * (G16), the owner's replica or watchdog has failed, or the group's monitors prefer another node.
- * Returns true if a move was started.
+ * (G16), the owner's system disk, replica or watchdog has failed, or the group's monitors prefer
+ * another node. Returns true if a move was started.
  */
 bool auto_move_to_better_node(struct core *c, uint16_t group)
 {
@@ -225,6 +267,10 @@ bool auto_move_to_better_node(struct core *c, uint16_t group)
 		c->groups.entries[group].worse_since = HA_TIME_ZERO;
 		return false;
 	}
+	if (node_has_failed_system_disk(c, record->owner) && move_to_sound_system_disk(c, group))
+		return true;
+	if (c->peers[record->owner].groups[group].state != GROUP_ONLINE)
+		return false;
 	if (c->peers[record->owner].groups[group].unmet_prereq != PREREQ_NO_LINK)
 		return move_to_good_replica(c, group) || move_to_working_watchdog(c, group) ||
 		       move_to_preferred_node(c, group);

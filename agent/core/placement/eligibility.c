@@ -166,7 +166,8 @@ bool placement_has_failed_probe(const struct core *c, uint16_t group)
 bool placement_has_unmet_prereq(const struct core *c, uint16_t group, unsigned int node)
 {
 	return lacks_prerequisite(c, group, node) || placement_disk_in_use_nodes(c, group) ||
-	       c->peers[node].groups[group].unmet_prereq == PREREQ_NO_LINK;
+	       c->peers[node].groups[group].unmet_prereq == PREREQ_NO_LINK ||
+	       node_has_failed_system_disk(c, node);
 }
 
 bool placement_group_lists_node(const struct core *c, uint16_t group, unsigned int node)

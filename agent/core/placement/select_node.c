@@ -61,15 +61,16 @@ static unsigned int score_deficit(const struct core *c, uint16_t group, unsigned
 	return sum;
 }
 
-/* A lost arbiter or late lease grants make a node a worse choice (A24, L21). */
+/* A lost arbiter, late grants or a suspect disk make a node a worse choice (A24, L21, G100). */
 static uint64_t rank_node_without_monitors(const struct core *c, uint16_t group, unsigned int node)
 {
 	struct connectivity report = connectivity_get_report(c, node);
+	bool suspect = c->peers[node].header.system_disk == SYSTEM_DISK_SUSPECT;
 
 	return (placement_has_unmet_prereq(c, group, node) || report.starved ? RANK_RANGE : 0U) +
 	       (colocation_set_fits_node(c, group, node) ? 0U : RANK_COLOCATION_PENALTY) +
 	       (exclusion_discourages_node(c, group, node) ? 2U : 0U) +
-	       (report.arbiter == ARBITER_REACH_LOST ? 1U : 0U);
+	       (report.arbiter == ARBITER_REACH_LOST || suspect ? 1U : 0U);
 }
 
 /*

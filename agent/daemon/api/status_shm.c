@@ -338,6 +338,8 @@ static void write_node_status(const struct api *api, ha_time now, struct status_
 		b->nodes[n].storage = api->prereqs->storage.nodes[n];
 		memcpy(b->nodes[n].restart_problem, api->prereqs->restart.problems[n],
 		       EVENT_TEXT_SIZE);
+		memcpy(b->nodes[n].failed_disk, api->prereqs->system_disk.failures[n],
+		       EVENT_TEXT_SIZE);
 		write_fence_failure(api, config->nodes[n].name, &b->nodes[n]);
 		fencing_get_summary(api->fencing, n, &b->nodes[n].fence);
 	}

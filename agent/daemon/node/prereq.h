@@ -16,6 +16,7 @@
 #include "agent/daemon/node/restart_check.h"
 #include "agent/daemon/node/standby_check.h"
 #include "agent/daemon/node/standby_units.h"
+#include "agent/daemon/node/system_disk.h"
 #include "agent/daemon/storage/path_monitor.h"
 #include "include/ipc/monitor.h"
 #include "include/ipc/status_shm.h"
@@ -42,6 +43,7 @@ struct prereqs {
 	const char *watchdog_error; /* why the watchdog cannot be trusted; "" if it can */
 	struct prereq_scan scan;
 	struct restart_check restart;
+	struct system_disk_check system_disk;
 	struct standby_check standby;
 	struct observer_client observer;
 	struct standby_units standby_units;

@@ -539,6 +539,7 @@ static const struct {
 	TRACED_FIELD(RESERVATION, reservation.resource),
 	TRACED_FIELD(RESERVATION, reservation.sent_at),
 	TRACED_FIELD(RESERVATION, reservation.held), TRACED_FIELD(RESERVATION, reservation.text),
+	TRACED_FIELD(SYSTEM_DISK, system_disk.state), TRACED_FIELD(SYSTEM_DISK, system_disk.text),
 	TRACED_FIELD(UNMANAGED, unmanaged.resource), TRACED_FIELD(UNMANAGED, unmanaged.unmanaged),
 	TRACED_FIELD(UNMANAGED, unmanaged.text),
 	TRACED_FIELD(ARBITER, arbiter.asked), TRACED_FIELD(ARBITER, arbiter.operation),

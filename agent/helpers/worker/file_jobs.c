@@ -339,7 +339,16 @@ static int job_check_restart(char *const *args, char *)
 	if (r >= 0 && (dup2(STDIN_FILENO, STDOUT_FILENO) < 0 ||
 		       execl(path, ADMIN_PROGRAM, "--check-restart", args[0], args[1], NULL) < 0))
 		r = -errno;
-	return reply_error("cannot run " ADMIN_PROGRAM ": %s. Reinstall Holdfast", strerror(-r));
+	return reply_error("cannot run " ADMIN_PROGRAM ": %s. %s", strerror(-r),
+			   r == -EIO ? "Check the system disk" : "Reinstall Holdfast");
+}
+
+static int job_read_system_disks(char *const *args, char *)
+{
+	struct system_disk_reading readings[SYSTEM_DISK_ROLE_COUNT_];
+
+	system_disk_read_all(args[0], readings);
+	return write_reply((const char *)readings, sizeof readings) < 0;
 }
 
 static int job_save_fence_ledger(char *const *args, char *text)
@@ -528,6 +537,7 @@ int file_jobs_main(int argc, char **argv)
 		     {"try", 1, job_try_config},
 		     {"try", 2, job_try_config},
 		     {"check", 0, job_check_config},
+		     {"disks", 1, job_read_system_disks},
 		     {"fence", 1, job_save_fence_ledger}};
 	_cleanup_free_ char *text = NULL;
 	size_t n;

@@ -18,6 +18,10 @@ int file_jobs_main(int argc, char **argv);
 /* Implements the job "missing": checks each line of `request`, and prints the reply. */
 void prereq_scan_run(const char *request, FILE *reply);
 
+/* Implements the job "disks". */
+void system_disk_read_all(const char *state_directory,
+			  struct system_disk_reading ret[static SYSTEM_DISK_ROLE_COUNT_]);
+
 /* Returns whether etcd answers a read-only request, and otherwise sets `errmsg`. */
 bool etcd_is_reachable(const struct config *config, char errmsg[static ETCD_TEXT_SIZE]);
 

@@ -127,6 +127,8 @@ struct health_node {
 	const char *storage_problem;
 	/* Why the node would not rejoin after a restart (P10); NULL or "": no reason is known. */
 	const char *restart_problem;
+	/* NULL unless the system disk has failed (P12); "" until the event has arrived */
+	const char *failed_disk;
 	bool store_failed; /* The node's last write of its state file has failed. */
 	/* Fencing state; see docs/design/fencing.md. */
 	uint8_t fence_check;	/* An enum fence_check, combined over all members. */

@@ -744,6 +744,15 @@ static void check_node_files(const struct health_input *input, uint8_t node,
 {
 	const struct health_node *n = &input->nodes[node];
 
+	/* The other two problems would only be consequences, and their advice would mislead. */
+	if (n->failed_disk && (node == input->self || n->reachable)) {
+		health_add(report, PROBLEM_SYSTEM_DISK_FAILED, n->name,
+			   "the system disk of node %s has failed%s%s\n"
+			   "Read the kernel log of %s (dmesg), repair the disk or its file system, "
+			   "and reboot the node",
+			   n->name, *n->failed_disk ? ": " : "", n->failed_disk, n->name);
+		return;
+	}
 	if (node == input->self ? !input->store_ok : n->member && n->store_failed)
 		health_add(report, PROBLEM_STATE_NOT_WRITTEN, n->name,
 			   "node %s cannot write its state directory\n"

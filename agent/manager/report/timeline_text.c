@@ -89,6 +89,9 @@ static const struct timeline_event_info events[] = {
 	{EVENT_PREREQUISITE_UNMET, "group cannot run on the node", SCOPE_GROUP, true},
 	{EVENT_PREREQUISITE_MET, "group can run on the node again", SCOPE_GROUP, false},
 	{EVENT_STORAGE_HANDOVER, "disk reachable only from another node", SCOPE_GROUP, true},
+	{EVENT_SYSTEM_DISK_MOVE, "system disk failed", SCOPE_GROUP, true},
+	{EVENT_SYSTEM_DISK_HANDOVER, "node makes way for a group that cannot stop", SCOPE_GROUP,
+	 true},
 	{EVENT_STORAGE_WAIT, "disk unreachable, waiting for a path", SCOPE_GROUP, false},
 	{EVENT_DISK_IN_USE, "disk in use outside Holdfast", SCOPE_GROUP, false},
 	{EVENT_DISK_FREE, "disk released", SCOPE_GROUP, false},
@@ -508,6 +511,10 @@ void timeline_format_title(const struct timeline_context *ctx, struct timeline *
 		describe_failed_check(ctx, ctx->failed_check->event.arg[0], reason);
 	if (ctx->cut && ctx->cut->event.id == EVENT_STORAGE_HANDOVER)
 		(void)snprintf(reason, sizeof reason, ": the node had lost all paths to the disk");
+	for (size_t i = 0; i < timeline->n_steps && from; i++)
+		if (timeline->steps[i].record->event.id == EVENT_SYSTEM_DISK_MOVE)
+			(void)snprintf(reason, sizeof reason, ": the system disk of %s had failed",
+				       from);
 	/* The group returned to its previous node, because no other node could run it meanwhile. */
 	if (from && ctx->lost == ctx->owner) {
 		verb = "started again";
