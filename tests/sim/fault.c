@@ -305,8 +305,9 @@ static bool is_disruptive_fault(const struct world *w, const struct fault *f)
 	case FAULT_FENCE:
 	case FAULT_BLACKOUT:
 		return false; /* invariant_on_departure() handles these faults */
+	case FAULT_DISK_FAIL: /* After that time, the node may give up its lease (G100a). */
+		return w->s->system_disks && f->duration_us >= SIM_HANDOVER_US;
 	case FAULT_DISK_SLOW:
-	case FAULT_DISK_FAIL:
 	case FAULT_START_SLOW:
 	case FAULT_STOP_SLOW:
 	case FAULT_START_FAIL:
@@ -472,6 +473,8 @@ void fault_begin(struct world *w, uint32_t index)
 		sim_fence_block_devices(w, &w->node[f->node], &w->node[f->peer], 1);
 	if (f->type == FAULT_CLIENT_LINK)
 		client_link_apply_fault(w, f->mask, 1);
+	if (f->type == FAULT_DISK_FAIL || f->type == FAULT_DISK_SLOW)
+		sim_system_disk_report(w, &w->node[f->node]);
 	apply_one_shot_effect(w, f, &rng);
 	sim_qdisk_apply_fault(w, f, 1);
 	sim_volume_apply_fault(w, f, 1);
@@ -542,6 +545,8 @@ void fault_end(struct world *w, uint32_t index)
 		sim_fence_block_devices(w, n, &w->node[f->peer], -1);
 	if (f->type == FAULT_CLIENT_LINK)
 		client_link_apply_fault(w, f->mask, -1);
+	if (f->type == FAULT_DISK_FAIL || f->type == FAULT_DISK_SLOW)
+		sim_system_disk_report(w, n);
 	if (f->type == FAULT_PARTITION)
 		sim_fence_end_race(w);
 	if (is_resource_op_fault(f->type) && n->up)

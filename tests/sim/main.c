@@ -38,6 +38,7 @@ static const char usage[] =
 	"  --parking        like --isolated, and most groups are parked instead of stopped\n"
 	"  --far-witness    witnesses have only one of the links, with delay and loss\n"
 	"  --reach          the links of clients come and go, and some stay away\n"
+	"  --system-disk    nodes report the failures of their state directories (G100)\n"
 	"  --offload        offload the heartbeats of idle daemons; combines with other options\n"
 	"  --regroup        votes, nodes and takeover change all the time\n"
 	"  --departures     all nodes but one leave; combines with others\n"
@@ -128,6 +129,7 @@ enum {
 	OPTION_FAR_WITNESS,
 	OPTION_CLONES,
 	OPTION_REACH,
+	OPTION_SYSTEM_DISK,
 	OPTION_OFFLOAD,
 	OPTION_MEMBER_CHANGE,
 	OPTION_DEPARTURES,
@@ -169,6 +171,7 @@ static const struct option long_options[] = {
 	{"far-witness", no_argument, NULL, OPTION_FAR_WITNESS},
 	{"clones", no_argument, NULL, OPTION_CLONES},
 	{"reach", no_argument, NULL, OPTION_REACH},
+	{"system-disk", no_argument, NULL, OPTION_SYSTEM_DISK},
 	{"offload", no_argument, NULL, OPTION_OFFLOAD},
 	{"regroup", no_argument, NULL, OPTION_MEMBER_CHANGE},
 	{"departures", no_argument, NULL, OPTION_DEPARTURES},
@@ -202,6 +205,7 @@ static bool *flag_for_option(struct options *o, int option)
 	       : option == OPTION_PARKING	? &o->schedule.parking
 	       : option == OPTION_FAR_WITNESS	? &o->schedule.far_witness
 	       : option == OPTION_REACH		? &o->schedule.client_links
+	       : option == OPTION_SYSTEM_DISK	? &o->schedule.system_disks
 	       : option == OPTION_OFFLOAD	? &o->schedule.offload
 	       : option == OPTION_DEPARTURES	? &o->schedule.departures
 	       : option == OPTION_MANUAL	? &o->schedule.manual_mode

@@ -275,6 +275,7 @@ void node_boot(struct world *w, struct node *n)
 		power_on_machine(w, n);
 	if (sim_try_hot_restart(w, n)) {
 		client_link_report_state(w, n);
+		sim_system_disk_report(w, n);
 		sim_volume_on_daemon_start(w, n);
 		return;
 	}
@@ -318,6 +319,7 @@ void node_boot(struct world *w, struct node *n)
 		sim_resource_probe_unmanaged(w, n, orphans, !powered && w->s->started_at_boot);
 	if (n->client_link_faults)
 		client_link_report_state(w, n);
+	sim_system_disk_report(w, n);
 	sim_volume_on_daemon_start(w, n);
 	sim_volume_on_topology_change(w);
 }

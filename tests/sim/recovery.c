@@ -417,7 +417,7 @@ static uint64_t compute_recovery_bound(const struct world *w, bool fencing)
 	bound += sim_volume_recovery_bound(s) + sim_arbiter_max_probing_us(s);
 	if (s->clones) /* a node is ineligible for a second after its instance failed (G44) */
 		bound += USEC_PER_SEC + 2 * group_restart_bound(s);
-	if (s->client_links) /* allow for a move to a node that clients reach */
+	if (s->client_links || s->system_disks) /* allow for a move to a better node */
 		bound += 2 * group_restart_bound(s) + 6 * exchange;
 	if (w->stats.voters_reduced || w->stats.quorums_forced) /* two steps restore them (V12) */
 		bound += 4 * exchange;

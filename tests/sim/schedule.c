@@ -511,6 +511,8 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 	ret->watchdog &= !ret->isolated;
 	if (options->clones)
 		schedule_add_clones(ret);
+	if (options->system_disks)
+		schedule_add_system_disk_faults(ret);
 	if (options->departures)
 		schedule_add_departures(ret);
 	else if (options->manual_mode)

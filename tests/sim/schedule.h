@@ -220,6 +220,7 @@ struct schedule {
 	bool miswired;	 /* some fence devices are miswired, and all start unverified */
 	bool storage_fencing; /* all fence devices cut off storage instead of power (X13) */
 	bool client_links;    /* client links fail (tests/sim/client_links.c) */
+	bool system_disks;    /* nodes report their disk faults (tests/sim/system_disk.c) */
 	bool member_changes;  /* nodes and votes change (tests/sim/member_change.c) */
 	bool has_spare;	      /* the last node is added later */
 	bool removes_node;    /* leaving_node is removed while it is down */
@@ -293,6 +294,7 @@ struct schedule_options {
 	bool far_witness;     /* witnesses have one link, with delay and loss */
 	bool clones;	      /* services are promotable clones: tests/sim/clone.c */
 	bool client_links;    /* client links fail and recover: tests/sim/client_links.c */
+	bool system_disks;    /* system disks fail and recover: tests/sim/system_disk.c */
 	bool offload;	      /* heartbeat offload: tests/sim/stall_gen.c */
 	bool member_changes;  /* votes and nodes change: tests/sim/member_change.c */
 	bool departures;      /* nodes leave one after the other: tests/sim/voters.c */
@@ -312,6 +314,7 @@ void schedule_add_operations(struct schedule *s);
 void schedule_add_bpf_faults(struct schedule *s, bool focused);
 void schedule_add_offload(struct schedule *s);
 void schedule_add_client_link_faults(struct schedule *s);
+void schedule_add_system_disk_faults(struct schedule *s);
 void schedule_add_reservations(struct schedule *s);
 void schedule_add_clones(struct schedule *s);
 void schedule_add_member_changes(struct schedule *s);

@@ -550,6 +550,10 @@ void ops_record_maintenance_mode(struct node *n);
 void ops_check_heartbeat_lease(struct world *w, const struct node *n,
 			       const struct heartbeat_header *h);
 
+/* ---- tests/sim/system_disk.c ---- */
+#define SIM_HANDOVER_US (10 * USEC_PER_SEC) /* how long a node waits for a failed stop (G100a) */
+void sim_system_disk_report(struct world *w, struct node *n);
+
 /* ---- tests/sim/client_links.c ---- */
 void client_link_report_state(struct world *w, struct node *n);
 void client_link_apply_fault(struct world *w, node_mask nodes, int delta);
