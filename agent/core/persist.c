@@ -53,7 +53,7 @@ void persist_start_write_if_needed(struct core *c)
 
 static void on_state_write_failed(struct core *c, int error)
 {
-	core_set_pending(c, TODO_PERSIST);
+	core_set_pending(c, TODO_PERSIST | TODO_PLACE);
 	c->persist.retry_at = ha_time_add(c->now, STORE_RETRY_US);
 	c->persist.reserve_in_flight = 0;
 	if (!local_hb(c)->store_failed)
