@@ -179,7 +179,7 @@ def test_node_remembers_its_name(use_cluster):
     c.run('n2', 'hostname clone; systemd-id128 new >/run/id; mount --bind /run/id /etc/machine-id')
     c.run('n2', 'holdfastd --hand-over', status=75)
     c.run('n2', 'umount /etc/machine-id; systemctl stop holdfast; ip address flush eth0')
-    c.run('n2', 'holdfastd', status=78)
+    c.run('n2', 'holdfastd', status=1)  # The address may come late, so systemd must try again.
 
 
 @pytest.mark.parametrize(
