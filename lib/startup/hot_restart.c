@@ -23,7 +23,7 @@
 #define STATE_MAGIC	    0x68664d656d6f727bULL
 #define STATE_HEADER_SIZE   MANAGER_CORE_OFFSET /* the core follows the header */
 #define STATE_PART_SIZE_MAX (64U << 20)
-#define RESTARTS_MAX	    3 /* hot restarts allowed within RESTARTS_WINDOW_US */
+#define RESTARTS_MAX	    3 /* hot restarts after a kill within RESTARTS_WINDOW_US */
 #define RESTARTS_WINDOW_US  (600 * USEC_PER_SEC)
 /*
  * If the daemon starts within this time after a clean stop, it assumes that only this node was
@@ -62,9 +62,9 @@ struct state_header {
 	uint64_t config_hash;  /* hash of the active configuration */
 	uint64_t lease_number; /* sequence number of the last lease passed to the BPF datapath */
 	ha_time lease_until;
-	/* times of recent hot restarts; a ring buffer indexed by n_restarts */
+	/* The times of the latest hot restarts after a kill, in any order. 0: unused. */
 	ha_time restarted_at[RESTARTS_MAX];
-	uint32_t n_restarts;
+	uint32_t n_restarts; /* all hot restarts, including the planned ones */
 	pid_t pid;
 	uint8_t status;	     /* enum daemon_status */
 	uint8_t locked;	     /* the core's state is being modified and may be inconsistent */
@@ -145,9 +145,19 @@ static uint64_t read_boot_id_hash(void)
 	return n <= 0 ? 0 : hash64(HASH64_INIT, text, (size_t)n);
 }
 
+static size_t find_oldest_restart(const struct state_header *header)
+{
+	size_t oldest = 0;
+
+	for (size_t i = 1; i < RESTARTS_MAX; i++)
+		if (ha_time_before(header->restarted_at[i], header->restarted_at[oldest]))
+			oldest = i;
+	return oldest;
+}
+
 static bool restarted_too_often(const struct state_header *header)
 {
-	ha_time oldest = header->restarted_at[header->n_restarts % RESTARTS_MAX];
+	ha_time oldest = header->restarted_at[find_oldest_restart(header)];
 
 	return oldest.us && ha_time_since(clock_boottime(), oldest) < RESTARTS_WINDOW_US;
 }
@@ -404,8 +414,9 @@ struct core *hot_restart_adopt_core(struct hot_restart *restart)
 {
 	struct state_header *header = restart->header;
 
-	header->restarted_at[header->n_restarts++ % RESTARTS_MAX] =
-		header->handed_over ? HA_TIME_ZERO : clock_boottime();
+	if (!header->handed_over)
+		header->restarted_at[find_oldest_restart(header)] = clock_boottime();
+	header->n_restarts++;
 	header->pid = getpid();
 	header->handed_over = 0;
 	restart->in_place = true;

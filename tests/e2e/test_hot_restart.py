@@ -241,6 +241,26 @@ def test_crash_loop_forces_cold_start(use_cluster):
 
 
 @pytest.mark.slow
+def test_only_kills_count_as_a_crash_loop(use_cluster):
+    """Planned restarts neither add to the kills nor hide them."""
+    c = use_cluster(make_bpf_cluster().up())
+    owner, w = wait_datapath_ready(c)
+    before = view_epochs(c)
+    for step, is_planned in enumerate((False, True, True, True, False, True, False), 1):
+        if is_planned:
+            c.agents[owner].send_signal(signal.SIGUSR2)
+            c.agents[owner].wait()
+        else:
+            c.kill_agent(owner)
+        c.start(owner)
+        c.wait('the next agent to answer', lambda: c.status(owner))
+        check(not c.events(owner, 'agent-not-resumed'), f'restart {step} was a cold start')
+    check(view_epochs(c) == before, 'views changed')
+    c.kill_agent(owner)
+    check_cold_start(c, w, owner, 'several times')
+
+
+@pytest.mark.slow
 def test_stopped_node_stays_stopped_on_restart(use_cluster):
     """A node stopped for maintenance stays stopped when its daemon is killed or upgraded. It
     rejoins only after a start command or an ordinary restart of holdfastd.
