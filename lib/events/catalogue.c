@@ -511,8 +511,8 @@ static const struct event_info catalogue[] = {
 	 "{1monitor}){text}. Manual repair is required"},
 	{EVENT_POWER_ACTION, EVENT_WARNING, "power-action",
 	 {"final action", "monitor, 65535 for none"},
-	 "node {node} is going down (final action '{0final}') because recovery failed (resource: "
-	 "{resource}, monitor: {1monitor}){text}"},
+	 "node {node} is going down (action '{0final}', resource: {resource}, monitor: "
+	 "{1monitor}){text}"},
 	{EVENT_RESOURCE_CHECK, EVENT_WARNING, "resource-check", {NULL},
 	 "the check of resource {resource} of group {group} on {node} reported a warning{text}"},
 	{EVENT_RESOURCE_FOUND, EVENT_WARNING, "resource-found", {"operation", "duration"},
