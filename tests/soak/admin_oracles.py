@@ -295,6 +295,18 @@ def check_group_status(notes, seen, node, status):
             )
 
 
+def cannot_replace_view(notes, status):
+    """The kernel of a hung daemon keeps granting leases (K8). If the other nodes are no quorum,
+    their old view thus continues, and their status has to say that the cluster is blocked."""
+    outage = notes.outage
+    if notes.is_manual:
+        lacks_quorum = outage.is_symmetric
+    else:
+        lacks_quorum = notes.diverged not in (None, outage.node)
+    codes = [problem['code'] for problem in status['verdict']['problems']]
+    return lacks_quorum and 'cluster-blocked' in codes
+
+
 def check_status(notes, seen, statuses):
     """Compares the status of each node, which is None if it did not reply, with the facts."""
     outage = notes.outage
@@ -311,7 +323,8 @@ def check_status(notes, seen, statuses):
         if is_out and level == 'healthy':
             raise Violation('status', f'{node} says "healthy" while {outage.node} is out')
         members = set(((status or {}).get('view') or {}).get('members', ()))
-        if is_excluded and node != outage.node and {node, outage.node} <= members:
+        is_kept = is_excluded and node != outage.node and {node, outage.node} <= members
+        if is_kept and not cannot_replace_view(notes, status):
             raise Violation('status', f'{node} counts {outage.node} as a member while it is out')
         if not status and (node in working or not outage):
             raise Violation('no-member', f'holdfastd on {node} does not reply')

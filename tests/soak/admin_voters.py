@@ -95,8 +95,11 @@ def cut_all_power(s):
 
 
 def may_shrink(s, p):
-    """A watchdog would end the outage of a node that hangs or is cut off."""
+    """A watchdog would end the outage of a node that hangs or is cut off. No command may stop a
+    node whose group is in maintenance mode (O8)."""
     outage = s.notes.outage
+    if p.by != 'systemctl' and any(map(s.notes.maintenance, s.notes.groups)):
+        return False
     if outage and (not outage.holds() or s.rig.has_watchdog and not are_absent_nodes_off(s)):
         return False
     return len(s.rig.names) == 3 and not s.notes.second_outage and can_serve_alone(s, p.node)
