@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Stock MariaDB on two machines in manual mode, on real DRBD (docs/manual-mode.md). The last test
-adds a witness, and reboots the standby while that witness is dead (field cases last-1 to last-3).
+"""Stock MariaDB on two machines in manual mode, on real DRBD (docs/manual-mode.md). The last tests
+add a witness, and so run on the README's cluster (field cases last-1 to last-3, and last-5).
 """
 import contextlib
 import json
@@ -171,3 +171,16 @@ def test_standby_reboots_while_the_witness_is_dead(writer):
     reboot(standby)
     wait_in_sync()
     assert find_instance() == instance and writer.connections == 1
+
+
+def test_system_disk_of_the_owner_dies(writer):
+    """All I/O on the root file system fails (field case last-5)."""
+    boot(WITNESS)
+    wait('the cluster', db.is_healthy)
+    owner, standby = wait_in_sync()
+    lab.qmp(owner, 'human-monitor-command', {'command-line': 'drive_del root'})
+    died = time.monotonic()
+    wait('a commit on the standby', lambda: f'vm{standby}' in writer.served_since(died))
+    print(f'the standby served after {time.monotonic() - died:.1f} s')
+    print(guest(WITNESS, 'holdfast status; holdfast explain', check=False))
+    assert '/dev/vd' in guest(WITNESS, 'holdfast events | grep "system disk"')
