@@ -121,9 +121,11 @@ class Notifiers:
         return {'ok': self.is_recording}
 
     def poll(self, node):
+        members = self.members if node in self.members else [node]
+        states = dict.fromkeys(('n1', 'n2', 'n3'), 'unreachable') | dict.fromkeys(members, 'member')
         nodes = [
-            {'name': n, 'self': n == node, 'mode': 'online', 'state': 'member'}
-            for n in (self.members if node in self.members else [node])
+            {'name': n, 'self': n == node, 'mode': 'online', 'state': state}
+            for n, state in states.items()
         ]
         status = {'self': node, 'quorate': node in self.members, 'nodes': nodes, 'groups': []}
         verdict = {'problems': self.problems}
@@ -245,3 +247,48 @@ def test_problem_is_reported_again_by_a_node_that_has_missed_its_end(n):
     n.members, n.problems = ['n2'], [record('node-lost', 'n4')]
     n.start('n2')
     assert n.run() == [('n2', 'problem')]
+
+
+def test_last_node_repeats_a_problem_that_an_absent_node_may_have_ended(n):
+    n.problems = [record('node-lost', 'n3')]
+    assert n.run() == [('n1', 'problem')]
+    del n.running['n2'], n.running['n3']
+    n.problems, known_to_n2 = [], len(n.events)
+    assert n.run() == [('n1', 'resolved')]
+    del n.running['n1']
+    missed, n.events = n.events[known_to_n2:], n.events[:known_to_n2]
+    n.members, n.problems = ['n2'], [record('node-lost', 'n3')]
+    n.start('n2')
+    assert n.run() == [('n2', 'problem')]
+    assert not n.run()
+    for event in missed:
+        n.log(event['name'], event['origin'], text=event['text'], args=event['args'])
+    n.members, n.problems = ['n1', 'n2', 'n3'], []
+    assert n.run() == [('n2', 'resolved')]
+    first, resolved, second, last = (message.incident for _, message in n.sent)
+    assert first == resolved != second == last
+
+
+def test_repeated_problem_ends_with_a_notice_for_each_id(n):
+    del n.running['n2'], n.running['n3']
+    n.members, n.problems = ['n1'], [record('node-lost', 'n3')]
+    assert n.run() == [('n1', 'problem')]
+    for _ in range(2):
+        n.start('n1')
+        assert n.run() == [('n1', 'problem')]
+    n.problems = []
+    assert n.run() == [('n1', 'resolved')] * 3
+    ids = [message.incident for _, message in n.sent]
+    assert len(set(ids)) == 3 and set(ids[:3]) == set(ids[3:])
+
+
+def test_majority_repeats_no_problem_after_a_restart(n):
+    n.members, n.problems = ['n1', 'n2'], [record('node-lost', 'n3')]
+    del n.running['n3']
+    assert n.run() == [('n1', 'problem')]
+    n.start('n1')
+    assert not n.run()
+    # This node has had quorum without a break since, and so has missed nothing.
+    del n.running['n2']
+    n.members = ['n1']
+    assert not n.run()
