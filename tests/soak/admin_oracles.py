@@ -89,6 +89,8 @@ class Ledger:
 
     def record_arrival(self, arrival):
         """Checks that the outside hears no instance after another node has taken over."""
+        if arrival.instance[0] not in self.resources:
+            return  # A spare service writes no ledger (admin_keys.py).
         instance = self.instances[arrival.instance]
         instance.heard[arrival.channel] = arrival.time
         successor = instance.successor

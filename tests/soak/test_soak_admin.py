@@ -116,6 +116,11 @@ def test_old_instance_must_not_be_heard_after_the_takeover(takeover, oracle, wri
         takeover.record_arrival(Arrival(500001, 'TCP database', OLD, written))
 
 
+def test_spare_service_is_heard_without_a_ledger(takeover):
+    takeover.record_arrival(Arrival(500001, 'TCP database', ('spare', 'n2', 1), 500000))
+    assert not any(instance.heard for instance in takeover.instances.values())
+
+
 def test_late_data_counts_only_after_a_start_on_another_node(ledger):
     late, starts = Arrival(500001, 'TCP database', OLD, 1000), ['db n1 1 start', 'db n1 2 start']
     feed(ledger, *starts)
