@@ -305,8 +305,9 @@ def cannot_replace_view(notes, status):
         lacks_quorum = outage.is_symmetric
     else:
         lacks_quorum = notes.diverged not in (None, outage.node)
-    codes = [problem['code'] for problem in status['verdict']['problems']]
-    return lacks_quorum and 'cluster-blocked' in codes
+    return lacks_quorum and any(
+        problem['code'] == 'cluster-blocked' for problem in status['verdict']['problems']
+    )
 
 
 def check_status(notes, seen, statuses):
