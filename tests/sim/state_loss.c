@@ -68,6 +68,9 @@ void sim_replace_node_disk(struct world *w, struct node *n, const struct fault *
 		return;
 	w->inv.history[n->id].state_lost = true;
 	w->stats.disks_replaced++;
+	/* A sole voter may have the only copy of the commands that it has accepted (V15). */
+	if (n->disk.cluster.voters == node_bit(n->id))
+		invariant_forget_accepted_commands(w);
 	/*
 	 * Restore only a backup of an earlier incarnation. A node could not detect that it runs on
 	 * a backup of its last incarnation, so that case is not supported.
