@@ -690,6 +690,30 @@ enum system_disk {
 	SYSTEM_DISK_COUNT_
 };
 
+/*
+ * Identifies a snapshot of the records by the node that wrote it, that node's incarnation and a
+ * sequence number (docs/design/witness.md, WT3).
+ */
+struct snapshot_id {
+	uint64_t incarnation;
+	uint32_t number; /* 0: no snapshot, and the other fields are 0 too */
+	uint8_t node;
+};
+
+/* What a witness knows about the sealed snapshot that it keeps (WT5). */
+struct snapshot_label {
+	struct snapshot_id id;
+	uint64_t digest;       /* the writer's `desired_digest` */
+	uint64_t newest_epoch; /* of the group records and the cluster record */
+	struct cluster_desired cluster;
+	uint64_t ratio_left_us;
+	node_mask removes; /* the nodes that the membership change in `cluster` removes (J8) */
+	/* For each node, the number of groups that it owns and that are to run (V1). */
+	uint8_t groups[NODES_MAX];
+	/* For each node, the oldest epoch of a group record that names it, or 0 (L31). */
+	uint64_t owned_since[NODES_MAX];
+};
+
 /* The fixed part of a heartbeat: the sender's membership, lease and configuration state. */
 struct heartbeat_header {
 	uint64_t incarnation;
@@ -764,7 +788,9 @@ struct heartbeat_header {
 	bool knows_continuity;
 	bool may_continue;   /* An instance on the sender may outlast a lease (L32). */
 	uint8_t system_disk; /* enum system_disk */
-	uint8_t n_peers;     /* entries in `peer`: all configured nodes, including the sender */
+	/* The snapshot that the sender has, if the sender is a witness without the key (WT3). */
+	struct snapshot_id snapshot;
+	uint8_t n_peers; /* entries in `peer`: all configured nodes, including the sender */
 	struct peer_entry peer[NODES_MAX];
 	struct request request; /* the request that the sender forwards to the coordinator */
 	uint8_t n_replies;

@@ -20,6 +20,7 @@
 #include "lib/util/cleanup.h"
 
 struct core;
+struct witness_snapshot;
 
 enum core_event_type {
 	CORE_EVENT_TICK,      /* core_next_deadline() has been reached. */
@@ -74,6 +75,9 @@ enum core_event_type {
 	CORE_EVENT_LEAK,	/* the result of a check of an isolated resource (K23) */
 	CORE_EVENT_RESERVATION, /* result of CORE_ACTION_READ_RESERVATION */
 	CORE_EVENT_SYSTEM_DISK, /* The state of this node's system disk has changed (P12). */
+	CORE_EVENT_SNAPSHOT,	/* result of CORE_ACTION_FETCH_SNAPSHOT */
+	/* The cluster keys have changed, so the witnesses' snapshots need a new seal (WT9). */
+	CORE_EVENT_KEYS_CHANGED,
 	CORE_EVENT_TYPE_COUNT_
 };
 
@@ -340,6 +344,12 @@ struct core_event {
 			const struct durable_state *state; /* read only during the call */
 		} disk_records;
 		struct {
+			uint8_t node;	       /* the witness */
+			struct snapshot_id id; /* as the witness states it */
+			/* NULL if the seal is invalid. Read only during the call. */
+			const struct witness_snapshot *snapshot;
+		} snapshot;
+		struct {
 			uint32_t round;
 			int result; /* 0 if all requested I/O has completed, or -errno */
 			/*
@@ -464,6 +474,10 @@ enum core_action_type {
 	CORE_ACTION_PING,
 	/* Read the reservation of a parked disk, and report with CORE_EVENT_RESERVATION (L43). */
 	CORE_ACTION_READ_RESERVATION,
+	/* Seal core_get_snapshot_offer() and send it to a witness (WT4). It may get lost. */
+	CORE_ACTION_OFFER_SNAPSHOT,
+	/* Ask a witness for its snapshot. Report a reply, if any, with CORE_EVENT_SNAPSHOT. */
+	CORE_ACTION_FETCH_SNAPSHOT,
 	CORE_ACTION_TYPE_COUNT_
 };
 
@@ -568,6 +582,11 @@ struct core_action {
 			uint16_t resource;
 			ha_time sent_at; /* identifies the reading */
 		} reservation;
+		struct {
+			uint8_t node; /* the witness */
+			/* The previous offer is still good, so its bytes may be sent again. */
+			bool repeat;
+		} snapshot;
 		/*
 		 * One I/O cycle on the quorum disk. The helper does the following, in this order.
 		 * If `state` is set, it writes the last persisted state to this node's state area.

@@ -17,6 +17,8 @@ struct core_node_config {
 	char name[NAME_SIZE];
 	uint32_t votes;
 	bool hosts; /* False for a witness, which votes and grants leases but never runs a group. */
+	/* The node is a witness that lacks the cluster key (docs/design/witness.md). */
+	bool keyless;
 	bool removed; /* The node was removed, and its entry only reserves its number (J8). */
 	uint8_t n_fence_levels;
 	/* one bit for each fencing level that cuts off storage instead of power (X13) */

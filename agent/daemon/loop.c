@@ -389,6 +389,8 @@ static void execute_core_action(struct agent *agent, const struct core_action *a
 		etcd_client_start_cycle(agent->etcd, action);
 		break;
 	case CORE_ACTION_DELEGATE: /* handled in step_and_execute_actions() */
+	case CORE_ACTION_OFFER_SNAPSHOT:
+	case CORE_ACTION_FETCH_SNAPSHOT:
 	case CORE_ACTION_TYPE_COUNT_:
 	default:
 		break;

@@ -396,6 +396,8 @@ static bool execute_core_action(struct simulator *sim, uint8_t node, const struc
 	case CORE_ACTION_VOLUME:
 	case CORE_ACTION_SITE:
 	case CORE_ACTION_PROBE:
+	case CORE_ACTION_OFFER_SNAPSHOT:
+	case CORE_ACTION_FETCH_SNAPSHOT:
 	case CORE_ACTION_TYPE_COUNT_:
 	default:
 		break;

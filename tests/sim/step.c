@@ -187,6 +187,8 @@ static void execute_action(struct world *w, struct node *n, const struct core_ac
 	case CORE_ACTION_POWER:
 	case CORE_ACTION_CONFIG:
 		break; /* handled after the step */
+	case CORE_ACTION_OFFER_SNAPSHOT:
+	case CORE_ACTION_FETCH_SNAPSHOT:
 	case CORE_ACTION_TYPE_COUNT_:
 	default:
 		world_report_violation(w, "bound", "n%u: unknown action %d", n->id, (int)a->type);

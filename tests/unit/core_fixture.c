@@ -516,6 +516,8 @@ static void execute_action(struct world *w, uint8_t i, const struct core_action 
 	case CORE_ACTION_PROBE_CANCEL:
 		assert_true(w->config.arbiter);
 		break;
+	case CORE_ACTION_OFFER_SNAPSHOT:
+	case CORE_ACTION_FETCH_SNAPSHOT:
 	case CORE_ACTION_TYPE_COUNT_:
 		fail();
 	}
