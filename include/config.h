@@ -375,11 +375,18 @@ struct managed_config {
 	unsigned int line;
 };
 
+#define CONFIG_WITNESS_PORT	 7414
+#define CONFIG_WITNESS_KEY_BYTES 32
+
 struct node_config {
 	char name[NAME_SIZE];
 	unsigned int line;
 	uint32_t votes;
 	bool witness;
+	/* The witness has `witness_key` instead of the cluster key (docs/design/witness.md). */
+	bool keyless;
+	uint8_t witness_key[CONFIG_WITNESS_KEY_BYTES];
+	uint16_t witness_port; /* the UDP port of holdfast-witness, if `keyless` */
 	/*
 	 * The node was removed from the cluster. Its entry remains in the list so that node IDs do
 	 * not shift (docs/design/protocol.md, J8). A removed node is treated like a witness that
@@ -838,6 +845,15 @@ void config_check_interfaces(const struct config *config, struct config_report *
 const struct node_config *config_get_present_node(const struct config *config, size_t i);
 /* Returns the number of nodes, excluding removed ones. */
 uint8_t config_count_nodes(const struct config *config);
+/* Returns whether the node is a witness that lacks the cluster key (docs/design/witness.md). */
+bool config_is_keyless(const struct config *config, uint8_t node);
+node_mask config_get_keyless_nodes(const struct config *config);
+/*
+ * Returns whether the node runs holdfastd, which excludes removed nodes and keyless witnesses. Only
+ * such a node has the configuration, takes commands and answers on the channel.
+ */
+bool config_runs_daemon(const struct config *config, uint8_t node);
+node_mask config_get_daemon_nodes(const struct config *config);
 /* Returns the name of a node, or NULL if there is no such node. */
 const char *config_node_name(const struct config *config, uint8_t node);
 /*

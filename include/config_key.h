@@ -55,6 +55,7 @@ struct config_type {
 	uint32_t unit;	    /* Unit of a duration field in microseconds; 0 for other types. */
 	bool any_text;	    /* Newlines and tabs are allowed. */
 	bool hidden;	    /* The value may be a secret, so error messages omit it. */
+	bool secret;	    /* The value is a key, so lists of differences omit it too. */
 	/* For references by name: the section of the referenced object. */
 	enum config_section section;
 	/*

@@ -4,6 +4,7 @@
 
 #include "include/config_refs.h"
 #include "lib/util/file.h"
+#include "lib/util/hex.h"
 
 #include <glob.h>
 #include <string.h>
@@ -58,13 +59,28 @@ static void add_reference(enum config_ref kind, const char *path, void *redactor
 		add_lines_of_file(redactor, path);
 }
 
+static void add_witness_keys(struct redactor *redactor, const struct config *config)
+{
+	char text[2 * CONFIG_WITNESS_KEY_BYTES + 1];
+
+	for (uint8_t n = 0; n < config->n_nodes; n++) {
+		if (!config_is_keyless(config, n))
+			continue;
+		hex_encode(config->nodes[n].witness_key, CONFIG_WITNESS_KEY_BYTES, text);
+		redactor_add_secret(redactor, text, strlen(text));
+	}
+	explicit_bzero(text, sizeof text);
+}
+
 struct redactor *collect_load_secrets(const struct config *config)
 {
 	struct redactor *redactor = require_memory(redactor_new());
 
 	add_private_files(redactor);
-	if (config)
+	if (config) {
 		config_visit_refs(config, add_reference, redactor);
+		add_witness_keys(redactor, config);
+	}
 	return redactor;
 }
 

@@ -214,6 +214,10 @@ uint8_t config_find_kept_links(const struct config *from, const struct config *t
 {
 	uint8_t kept = 0;
 
+	/* With another key or port, a witness is out of reach even at the same address. */
+	if (!config_has_same_witness_access(&from->nodes[a], &to->nodes[a]) ||
+	    !config_has_same_witness_access(&from->nodes[b], &to->nodes[b]))
+		return 0;
 	/* Heartbeats do not name their link, so its position in the list may change. */
 	for (uint8_t old = 0; old < from->n_links; old++)
 		for (uint8_t k = 0; k < to->n_links; k++)

@@ -611,6 +611,7 @@ static void check_all_nodes(const struct config *config, struct config_report *r
 {
 	for (uint8_t i = 0; i < config->n_nodes; i++)
 		check_node_settings(config, &config->nodes[i], report);
+	config_check_witnesses(config, report);
 	if (config->n_nodes > 0)
 		check_quorum_votes(config, report);
 }

@@ -29,6 +29,17 @@ static bool start_difference_line(struct report *report, enum config_section sec
 	return true;
 }
 
+/* Returns the text to show for the printed `value` of the key `name`. */
+static const char *hide_secret_value(enum config_section section, const struct config_item *item,
+				     const char *name, const char *value)
+{
+	const struct config_key *key = config_key_find(section, item->object, name);
+
+	if (*value && key && key->type->secret)
+		return REDACTED;
+	return value;
+}
+
 static int print_item_differences(const struct config *from, const struct config *to,
 				  enum config_section section, const struct config_item items[2],
 				  struct report *report)
@@ -45,12 +56,15 @@ static int print_item_differences(const struct config *from, const struct config
 		if (!*old || strcmp(old, new) == 0 ||
 		    !start_difference_line(report, section, &items[0]))
 			continue;
-		(void)fprintf(report->out, ": %s: %s%s%s\n", name, old, *new ? " -> " : " removed",
-			      new);
+		(void)fprintf(report->out, ": %s: %s%s%s\n", name,
+			      hide_secret_value(section, &items[0], name, old),
+			      *new ? " -> " : " removed",
+			      hide_secret_value(section, &items[1], name, new));
 	}
 	for_each_value(name, &b) if (*next_string(name) && !*config_find_value(&a, name) &&
 				     start_difference_line(report, section, &items[1]))(void)
-		fprintf(report->out, ": %s: %s added\n", name, next_string(name));
+		fprintf(report->out, ": %s: %s added\n", name,
+			hide_secret_value(section, &items[1], name, next_string(name)));
 	return 0;
 }
 
@@ -72,7 +86,8 @@ static int print_added_item(const struct config *to, enum config_section section
 		if (strcmp(key->name, "name") == 0 || !*value ||
 		    config_is_default_value(key, value))
 			continue;
-		(void)fprintf(report->out, "%s%s = %s", separator, key->name, value);
+		(void)fprintf(report->out, "%s%s = %s", separator, key->name,
+			      hide_secret_value(section, item, key->name, value));
 		separator = "; ";
 	}
 	(void)fputc('\n', report->out);

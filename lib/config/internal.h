@@ -34,6 +34,9 @@ void config_print_field(struct config_slot *slot);
 void config_print_secret_text(struct config_slot *slot);
 /* Returns true if a value embeds a secret, as in "user=a,password=b" or "http://a:b@host/". */
 bool config_contains_secret(const char *text);
+/* Returns whether both entries have the same witness_key and witness_port, or no key. */
+bool config_has_same_witness_access(const struct node_config *a, const struct node_config *b);
+void config_check_witnesses(const struct config *config, struct config_report *report);
 /* Sets config_problem.quotation in the problem that was just added. */
 void config_report_mark_quotation(struct config_report *report, size_t offset);
 
@@ -59,6 +62,7 @@ extern const struct config_type config_type_disk_id, config_type_endpoints, conf
 extern const struct config_type config_type_size, config_type_instant, config_type_lvm_name,
 	config_type_text, config_type_notes, config_type_sealed, config_type_pair_mode,
 	config_type_account_name;
+extern const struct config_type config_type_witness_key, config_type_witness_port;
 extern const struct config_type config_type_quorum_loss, config_type_start_final,
 	config_type_stop_final, config_type_monitor_final;
 extern const struct config_type config_type_fence_action, config_type_fence_agent,

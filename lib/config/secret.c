@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Value types for the parameters and secrets of resource agents and fence agents. A secret is
+ * Value types for the parameters and secrets of resource agents and fence agents. Such a secret is
  * always stored in its own file, never in the configuration.
  */
 #include "lib/config/internal.h"

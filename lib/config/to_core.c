@@ -51,6 +51,9 @@ static uint64_t compute_safety_hash(const struct config *config)
 		hash = hash64_u64(hash, config->nodes[i].votes);
 		hash = hash64_u64(hash, config->nodes[i].witness);
 		hash = hash64_u64(hash, config_storage_fence_levels(config, i));
+		/* Without such a witness, the hash must equal that of version 0.10.0. */
+		if (config_is_keyless(config, i))
+			hash = hash_text(hash, "keyless");
 	}
 	return hash;
 }
@@ -307,6 +310,7 @@ void config_to_core(const struct config *config, uint8_t self, struct core_confi
 		memcpy(ret->nodes[i].name, config->nodes[i].name, sizeof ret->nodes[i].name);
 		ret->nodes[i].votes = config->nodes[i].votes;
 		ret->nodes[i].hosts = !config->nodes[i].witness;
+		ret->nodes[i].keyless = config_is_keyless(config, i);
 		ret->nodes[i].removed = config->nodes[i].removed;
 	}
 	fencing_to_core(config, ret);

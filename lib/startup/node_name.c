@@ -38,7 +38,7 @@ static int find_remembered_node(const struct config *config)
 	struct name_file file = {0};
 
 	for (uint8_t n = 0; n < config->n_nodes; n++)
-		if (!config->nodes[n].removed && is_remembered(config, n, &file))
+		if (config_runs_daemon(config, n) && is_remembered(config, n, &file))
 			return n;
 	return -1;
 }
@@ -58,6 +58,12 @@ int node_name_find(const struct config *config, const char *config_path, const c
 		name = hostname;
 	}
 	n = config_find_node(config, name);
+	if (n >= 0 && config_is_keyless(config, (uint8_t)n)) {
+		log_err("this node, %s, is a witness with a witness_key in cluster %s, so "
+			"holdfastd will not start. Run holdfast-witness on this machine instead",
+			name, config->cluster_name);
+		return -EINVAL;
+	}
 	if (n >= 0)
 		return n;
 	if (remembered >= 0) {
