@@ -21,7 +21,7 @@
  * it uses none of the fields for multi-site clusters.
  */
 #define WIRE_MAJOR_NO_SITES 4
-#define WIRE_MINOR	    4
+#define WIRE_MINOR	    5
 #define WIRE_HEADER_BYTES   25
 /*
  * The size of the fields that start each body: sender, incarnation, sequence number and part
@@ -52,14 +52,17 @@ enum wire_section {
 	 */
 	SECTION_MACS = SECTION_END_,
 	SECTION_CONTINUITY, /* Like SECTION_MACS, this section is in every datagram. */
+	SECTION_SNAPSHOT,   /* only from a witness */
+	SECTION_LINK,	    /* only from and to a witness */
 };
 
 _Static_assert(SECTION_END_ - SECTION_GROUPS == HB_RECORD_SECTIONS, "include/hb.h knows how many");
 
 /* Encoded sizes, for computing how much fits into one datagram. */
 /* The size of a section header, which holds the type and the length. */
-#define SECTION_BYTES	 3
-#define REQUEST_ID_BYTES 13
+#define SECTION_BYTES	  3
+#define REQUEST_ID_BYTES  13
+#define SNAPSHOT_ID_BYTES 13
 /* The size of the version and request ID that start each desired-state record. */
 #define RECORD_HEADER_BYTES    (12 + REQUEST_ID_BYTES)
 #define HB_HEADER_BYTES	       (148 + RECORD_HEADER_BYTES + 23)
@@ -126,6 +129,18 @@ static inline bool wire_is_valid_record_header(const struct record_version *vers
 	return wire_is_valid_number(version->epoch) && wire_is_valid_request_id(request, limits);
 }
 
+/* An id is either all zeros, or names an incarnation of one of `n_nodes` nodes. */
+static inline void wire_codec_snapshot_id(struct codec *c, uint8_t n_nodes, struct snapshot_id *id)
+{
+	wire_codec_bounded_u64(c, &id->incarnation);
+	codec_u32(c, &id->number);
+	codec_u8(c, &id->node);
+	if (id->number == 0)
+		codec_validate(c, id->incarnation == 0 && id->node == 0);
+	else
+		codec_validate(c, id->incarnation > 0 && id->node < n_nodes);
+}
+
 /* Writes the section type and returns the position of the length field, for wire_section_end(). */
 static inline uint8_t *wire_section_begin(struct codec *c, enum wire_section type)
 {
@@ -145,6 +160,22 @@ static inline void wire_section_end(const struct codec *c, uint8_t *length)
 
 /* ---- hb/wire/wire.c ---- */
 
+/* The fields of the datagram header that depend on the message. */
+struct wire_frame {
+	uint8_t major;
+	uint8_t type; /* enum hb_message_type */
+};
+
+/*
+ * Completes a datagram whose body of `body_bytes` bytes is already in `out`, by writing the header
+ * before it and the HMAC after it. Returns the datagram's length.
+ */
+size_t wire_add_header_and_hmac(struct wire_frame frame, size_t body_bytes,
+				const struct hb_limits *limits, const struct hb_keys *keys,
+				uint8_t out[HB_DATAGRAM_MAX]);
+/* Returns the oldest major version that can express the header. */
+uint8_t wire_choose_major_version(const struct heartbeat_header *header);
+
 /*
  * Decodes a datagram whose header and HMAC have already been verified. Sets all fields of *ret
  * except `key`.
@@ -162,9 +193,20 @@ enum hb_drop_reason wire_decode_authenticated(const uint8_t *data, size_t n,
  */
 bool wire_is_continuation(const uint8_t *body, size_t n);
 /*
+ * Reads the link section of a successfully decoded body. The link is 0 if the section is absent.
+ * Returns false if it is invalid.
+ */
+bool wire_decode_link(const uint8_t *body, size_t n, uint8_t *ret);
+/*
  * Returns whether the heartbeat header uses fields for multi-site clusters, which version
  * WIRE_MAJOR_NO_SITES lacks.
  */
 bool wire_needs_site_format(const struct heartbeat_header *header);
+
+/* ---- hb/wire/witness_transfer.c ---- */
+
+/* These decode the body of a datagram, and return false if it is invalid. */
+bool wire_decode_chunk(const uint8_t *body, size_t n, struct hb_chunk *ret);
+bool wire_decode_fetch(const uint8_t *body, size_t n);
 
 #endif

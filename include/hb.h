@@ -47,6 +47,8 @@ _must_check_ int hb_keys_parse(const char *text, size_t n, struct hb_keys *ret,
  * must exist: the new key becomes its first key, and the previous first key its second.
  */
 _must_check_ int hb_keys_generate(const char *path, bool rotate, char error[HB_ERROR_SIZE]);
+/* Makes `key` the only key of *ret. A witness key is used in this form. */
+void hb_keys_from_bytes(const uint8_t key[HB_KEY_BYTES], struct hb_keys *ret);
 /* Erases the keys from memory. */
 void hb_keys_wipe(struct hb_keys *keys);
 
@@ -59,6 +61,10 @@ enum hb_message_type {
 	HB_MESSAGE_EVENTS = 2,
 	/* A reply from a peer's BPF responder. hb/wire/wire_probe.c decodes it. */
 	HB_MESSAGE_PROBE_REPLY = 3,
+	/* These are exchanged only with a witness (include/witness_wire.h). */
+	HB_MESSAGE_OFFER = 4,	 /* a chunk of a data node's offer */
+	HB_MESSAGE_FETCH = 5,	 /* A data node asks for the snapshot. */
+	HB_MESSAGE_SNAPSHOT = 6, /* a chunk of the witness's reply */
 };
 
 /* Why a datagram was dropped. Each reason has a counter in the statistics. */
@@ -216,6 +222,16 @@ _must_check_ int hb_wire_encode_event_msg(const struct hb_event_msg *msg,
 					  const struct hb_limits *limits,
 					  const struct hb_keys *keys, uint8_t out[HB_DATAGRAM_MAX]);
 
+#define HB_TRANSFER_HASH_BYTES 12
+/* One datagram's share of an offer or a snapshot. The decoder has checked that it lies within. */
+struct hb_chunk {
+	uint8_t hash[HB_TRANSFER_HASH_BYTES]; /* of the whole transfer, which it identifies */
+	uint32_t size;			      /* of the whole transfer */
+	uint16_t index;
+	const uint8_t *data; /* Points into the datagram. */
+	size_t n;
+};
+
 struct hb_datagram {
 	const uint8_t *data;
 	size_t n;
@@ -229,9 +245,11 @@ struct hb_decoded {
 	uint16_t part;	     /* For a heartbeat: the number of this datagram within it. */
 	uint8_t key;	     /* index of the key with which the datagram was signed */
 	uint32_t newest_key; /* ID of the first (newest) key in the sender's key file */
-	uint64_t incarnation, sequence;
+	uint8_t link;	     /* For a heartbeat to a witness: the link on which it was sent. */
+	uint64_t incarnation, sequence; /* 0 in an offer, a fetch and a snapshot */
 	struct heartbeat heartbeat; /* The heartbeat's records point into the caller's buffer. */
 	struct hb_event_msg event_msg;
+	struct hb_chunk chunk;
 	/* For a probe reply, only this, `type` and `from` are set. */
 	struct bpf_probe_reply probe_reply;
 };

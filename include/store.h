@@ -37,6 +37,8 @@
  * decoded state is validated, including state->generation. Like all codecs here, it does no I/O.
  */
 void codec_durable_state(struct codec *c, struct durable_state *state);
+/* The same without the padding. It needs at most STATE_PAYLOAD_BYTES. */
+void codec_unpadded_state(struct codec *c, struct durable_state *state);
 
 /*
  * Encodes `state` as one slot of exactly STATE_SLOT_BYTES. `base` is the generation of the last

@@ -580,6 +580,10 @@ static void handle_peer_message(struct agent *agent, const struct hb_udp_message
 			&(struct core_event){.type = CORE_EVENT_PROBE_REPLY,
 					     .probe = {.reply = d->probe_reply, .link = m->link}});
 		break;
+	case HB_MESSAGE_OFFER:
+	case HB_MESSAGE_FETCH:
+	case HB_MESSAGE_SNAPSHOT:
+		break;
 	case HB_MESSAGE_EVENTS:
 	default:
 		agent->needs_full_pass = true;

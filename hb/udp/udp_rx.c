@@ -419,6 +419,8 @@ static enum hb_drop_reason receive_peer_message(struct hb_udp *udp, uint8_t node
 	 */
 	if (reason == HB_OK && d->from != node)
 		reason = HB_DROP_SENDER;
+	if (reason == HB_OK && d->type != HB_MESSAGE_HEARTBEAT && d->type != HB_MESSAGE_EVENTS)
+		reason = HB_DROP_FORMAT;
 	if (reason != HB_OK) {
 		peer->path[a->link].stats.drop_reason = reason;
 		peer->path[a->link].stats.dropped_at = a->at;

@@ -124,6 +124,12 @@ int hb_keys_parse(const char *text, size_t n, struct hb_keys *ret, char error[HB
 	return r;
 }
 
+void hb_keys_from_bytes(const uint8_t key[HB_KEY_BYTES], struct hb_keys *ret)
+{
+	*ret = (struct hb_keys){.n = 1, .id[0] = compute_key_id(key)};
+	memcpy(ret->key[0], key, HB_KEY_BYTES);
+}
+
 void hb_keys_wipe(struct hb_keys *keys)
 {
 	explicit_bzero(keys, sizeof *keys);

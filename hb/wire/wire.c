@@ -61,33 +61,28 @@ static void codec_datagram_header(struct codec *c, struct header *h)
 	codec_u8(c, &h->type);
 }
 
-/*
- * Completes a datagram whose body of `body_bytes` bytes is already in `out`, by writing the header
- * before it and the HMAC after it. Returns the datagram's length.
- */
-static size_t add_header_and_hmac(const struct header *fields, size_t body_bytes,
-				  const struct hb_limits *limits, const struct hb_keys *keys,
-				  uint8_t out[HB_DATAGRAM_MAX])
+size_t wire_add_header_and_hmac(struct wire_frame frame, size_t body_bytes,
+				const struct hb_limits *limits, const struct hb_keys *keys,
+				uint8_t out[HB_DATAGRAM_MAX])
 {
 	size_t signed_bytes = WIRE_HEADER_BYTES + body_bytes;
 	size_t total = signed_bytes + WIRE_MAC_BYTES;
 	struct codec w = codec_writer(out, WIRE_HEADER_BYTES);
 	struct header header = {.magic = WIRE_MAGIC,
-				.major = fields->major,
+				.major = frame.major,
 				.minor = WIRE_MINOR,
 				.size = (uint16_t)total,
 				.cluster_id = limits->cluster_id,
 				.key = keys->id[keys->sign],
 				.newest_key = keys->id[0],
-				.type = fields->type};
+				.type = frame.type};
 
 	codec_datagram_header(&w, &header);
 	compute_datagram_hmac(keys->key[keys->sign], out, signed_bytes, out + signed_bytes);
 	return total;
 }
 
-/* Returns the oldest version that can express the header. */
-static uint8_t choose_major_version(const struct heartbeat_header *header)
+uint8_t wire_choose_major_version(const struct heartbeat_header *header)
 {
 	if (cluster_needs_voter_format(&header->cluster))
 		return WIRE_MAJOR;
@@ -99,10 +94,11 @@ size_t hb_wire_encode_heartbeat(const struct heartbeat *v, const struct hb_limit
 				uint8_t out[HB_DATAGRAM_MAX])
 {
 	size_t n = hb_wire_body_encode(v, limits, cursor, out + WIRE_HEADER_BYTES, HB_BODY_MAX);
-	uint8_t major = choose_major_version(&v->header);
+	uint8_t major = wire_choose_major_version(&v->header);
 
-	return add_header_and_hmac(&(struct header){.major = major, .type = HB_MESSAGE_HEARTBEAT},
-				   n, limits, keys, out);
+	return wire_add_header_and_hmac(
+		(struct wire_frame){.major = major, .type = HB_MESSAGE_HEARTBEAT}, n, limits, keys,
+		out);
 }
 
 /*
@@ -131,8 +127,8 @@ int hb_wire_encode_event_msg(const struct hb_event_msg *msg, const struct hb_lim
 		return -EMSGSIZE;
 	codec_event_msg_header(&w, limits, codec_unconst(msg));
 	codec_put_bytes(&w, msg->data, msg->n);
-	return (int)add_header_and_hmac(
-		&(struct header){.major = WIRE_MAJOR_NO_SITES, .type = HB_MESSAGE_EVENTS},
+	return (int)wire_add_header_and_hmac(
+		(struct wire_frame){.major = WIRE_MAJOR_NO_SITES, .type = HB_MESSAGE_EVENTS},
 		HB_BODY_MAX - codec_bytes_left(&w), limits, keys, out);
 }
 
@@ -169,6 +165,8 @@ enum hb_drop_reason wire_decode_authenticated(const uint8_t *data, size_t n,
 	case HB_MESSAGE_HEARTBEAT:
 		if (!hb_wire_body_decode(body, body_bytes, limits, records, &ret->heartbeat))
 			return HB_DROP_FORMAT;
+		if (!wire_decode_link(body, body_bytes, &ret->link))
+			return HB_DROP_FORMAT;
 		ret->continuation = wire_is_continuation(body, body_bytes);
 		ret->incarnation = ret->heartbeat.header.incarnation;
 		ret->sequence = ret->heartbeat.header.sequence;
@@ -179,6 +177,13 @@ enum hb_drop_reason wire_decode_authenticated(const uint8_t *data, size_t n,
 		ret->incarnation = ret->event_msg.incarnation;
 		ret->sequence = ret->event_msg.sequence;
 		return HB_OK;
+	case HB_MESSAGE_OFFER:
+	case HB_MESSAGE_SNAPSHOT:
+		ret->incarnation = ret->sequence = 0;
+		return wire_decode_chunk(body, body_bytes, &ret->chunk) ? HB_OK : HB_DROP_FORMAT;
+	case HB_MESSAGE_FETCH:
+		ret->incarnation = ret->sequence = 0;
+		return wire_decode_fetch(body, body_bytes) ? HB_OK : HB_DROP_FORMAT;
 	case HB_MESSAGE_PROBE_REPLY: /* Probe replies have their own format. */
 	default:
 		return HB_DROP_FORMAT;

@@ -222,6 +222,11 @@ static size_t continuity_section_size(const struct heartbeat_header *header)
 	return header->knows_continuity && header->n_peers < NODES_MAX ? SECTION_BYTES + 1 : 0;
 }
 
+static size_t snapshot_section_size(const struct heartbeat_header *header)
+{
+	return header->snapshot.number > 0 ? SECTION_BYTES + SNAPSHOT_ID_BYTES : 0;
+}
+
 /*
  * Returns the maximum number of request replies in one datagram. The limit is lower in very large
  * clusters, to leave space for the largest record.
@@ -894,10 +899,29 @@ static bool decode_continuity_section(const uint8_t *data, size_t n, struct hear
 	return continuity_section_size(ret) > 0;
 }
 
+static void encode_snapshot_section(struct codec *c, const struct heartbeat_header *header)
+{
+	uint8_t *section = wire_section_begin(c, SECTION_SNAPSHOT);
+
+	wire_codec_snapshot_id(c, NODES_MAX, codec_unconst(&header->snapshot));
+	wire_section_end(c, section);
+}
+
+/* A witness has no request or replies. In the largest cluster, this section needs their space. */
+static bool decode_snapshot_section(const uint8_t *data, size_t n, struct heartbeat_header *ret)
+{
+	struct codec r = codec_reader(data, n);
+
+	wire_codec_snapshot_id(&r, ret->n_peers, &ret->snapshot);
+	return !r.failed && n == SNAPSHOT_ID_BYTES && ret->snapshot.number > 0 &&
+	       ret->request.kind == REQUEST_NONE && ret->n_replies == 0;
+}
+
 _codec_fast_ size_t hb_wire_body_encode(const struct heartbeat *v, const struct hb_limits *limits,
 					struct hb_cursor *cursor, uint8_t *out, size_t size)
 {
-	size_t reserved = mac_section_size(&v->header) + continuity_section_size(&v->header);
+	size_t reserved = mac_section_size(&v->header) + continuity_section_size(&v->header) +
+			  snapshot_section_size(&v->header);
 	struct codec c = codec_writer(out, size > reserved ? size - reserved : 0);
 
 	codec_sender_and_sequence(&c, codec_unconst(&v->header), &cursor->part);
@@ -910,6 +934,8 @@ _codec_fast_ size_t hb_wire_body_encode(const struct heartbeat *v, const struct 
 		encode_mac_section(&c, &v->header.macs);
 	if (continuity_section_size(&v->header))
 		encode_continuity_section(&c, &v->header);
+	if (snapshot_section_size(&v->header))
+		encode_snapshot_section(&c, &v->header);
 	if (cursor->section == SECTION_END_)
 		*cursor = (struct hb_cursor){.reply = cursor->reply};
 	else
@@ -924,6 +950,24 @@ bool wire_is_continuation(const uint8_t *body, size_t n)
 	(void)codec_advance(&c, WIRE_ORIGIN_BYTES + 1);
 	(void)codec_advance(&c, codec_get_u16(&c));
 	return codec_get_u8(&c) == SECTION_PEERS && codec_get_u16(&c) == PEERS_FIXED_BYTES;
+}
+
+bool wire_decode_link(const uint8_t *body, size_t n, uint8_t *ret)
+{
+	struct codec c = codec_reader(body, n);
+
+	*ret = 0;
+	(void)codec_advance(&c, WIRE_ORIGIN_BYTES);
+	while (codec_bytes_left(&c) > 0) {
+		unsigned int type = codec_get_u8(&c);
+		struct codec section = codec_slice(&c, codec_get_u16(&c));
+
+		if (type != SECTION_LINK)
+			continue;
+		codec_u8(&section, ret);
+		return !section.failed && codec_bytes_left(&section) == 0 && *ret < LINKS_MAX;
+	}
+	return true;
 }
 
 /*
@@ -943,6 +987,8 @@ static bool decode_section(const uint8_t *data, size_t n, unsigned int type,
 		return decode_mac_section(data, n, &ret->header);
 	if (type == SECTION_CONTINUITY)
 		return decode_continuity_section(data, n, &ret->header);
+	if (type == SECTION_SNAPSHOT)
+		return decode_snapshot_section(data, n, &ret->header);
 	/*
 	 * Skip sections that cannot be interpreted. Such a section either comes from a newer minor
 	 * version, or refers to nodes or objects that the sender has configured differently. This
@@ -995,6 +1041,7 @@ _codec_fast_ bool hb_wire_body_decode(const uint8_t *data, size_t n, const struc
 	ret->header.macs = (struct mac_list){};
 	ret->header.knows_continuity = ret->header.may_continue = false;
 	ret->header.system_disk = SYSTEM_DISK_UNKNOWN;
+	ret->header.snapshot = (struct snapshot_id){};
 	ret->first_group = ret->n_groups = 0;
 	ret->first_resource = ret->n_resources = 0;
 	ret->first_node = ret->n_nodes = 0;

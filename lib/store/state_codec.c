@@ -111,7 +111,7 @@ static void codec_volume_records(struct codec *c, struct durable_state *state)
 		codec_volume_positions(c, &state->volumes[i].desired);
 }
 
-void codec_durable_state(struct codec *c, struct durable_state *state)
+void codec_unpadded_state(struct codec *c, struct durable_state *state)
 {
 	unsigned int groups, nodes, monitors, resources;
 	uint32_t version = codec_state_epoch_header(c, state);
@@ -146,8 +146,13 @@ void codec_durable_state(struct codec *c, struct durable_state *state)
 		codec_bool(c, &state->last_seen_never_joined[i]);
 	}
 	codec_volume_records(c, state);
-	codec_zeros(c, codec_bytes_left(c));
 	codec_validate(c, !c->failed && state_is_valid(state));
+}
+
+void codec_durable_state(struct codec *c, struct durable_state *state)
+{
+	codec_unpadded_state(c, state);
+	codec_zeros(c, codec_bytes_left(c));
 }
 
 /* ---- values ---- */

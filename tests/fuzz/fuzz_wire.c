@@ -6,6 +6,7 @@
  */
 #include "hb/internal.h"
 #include "include/request.h"
+#include "include/witness_wire.h"
 
 #include <assert.h>
 #include <gnutls/crypto.h>
@@ -41,6 +42,7 @@ static void check_header_ranges(const struct heartbeat_header *h, const struct h
 		 ~all));
 	assert(is_valid_node_id(h->accepted.coordinator, limits) &&
 	       is_valid_node_id(h->installed.coordinator, limits));
+	assert(h->snapshot.incarnation < EPOCH_MAX && h->snapshot.node < h->n_peers);
 	assert(h->mode > NODE_MODE_UNKNOWN && h->mode < NODE_MODE_COUNT_);
 	for (unsigned int i = 0; i < h->n_peers; i++)
 		assert(h->peer[i].stamp.us < EPOCH_MAX && h->peer[i].incarnation < EPOCH_MAX);
@@ -160,6 +162,17 @@ static void decode_and_check(const uint8_t *data, size_t n, const struct hb_limi
 	if (r != HB_OK)
 		return;
 	assert(d.from < limits->n_nodes && d.part < HB_PARTS_MAX);
+	if (d.type == HB_MESSAGE_FETCH)
+		return;
+	if (d.type == HB_MESSAGE_OFFER || d.type == HB_MESSAGE_SNAPSHOT) {
+		static struct witness_assembly assembly;
+
+		assert(d.chunk.data + d.chunk.n == data + n - WIRE_MAC_BYTES);
+		assert(d.chunk.index * (size_t)WITNESS_CHUNK_BYTES + d.chunk.n <= d.chunk.size);
+		assert(d.chunk.size <= sizeof assembly.data);
+		(void)witness_assemble_chunk(&assembly, &d.chunk);
+		return;
+	}
 	if (d.type == HB_MESSAGE_EVENTS) {
 		assert(d.event_msg.n <= HB_EVENT_MSG_MAX && d.event_msg.data >= data &&
 		       d.event_msg.data + d.event_msg.n == data + n - WIRE_MAC_BYTES);
