@@ -81,7 +81,7 @@ ALL_LDFLAGS = -pie -Wl,-z,relro,-z,now $(if $(SAN),-fsanitize=$(SAN)) $(if $(COV
 
 # ---- modules: one archive for each directory, from every .c file except main.c and main_*.c ----
 archive   = $(B)/lib/lib$(subst /,-,$(1:lib/%=%)).a
-CORE     := agent/core $(addprefix agent/core/,fence group membership placement quorum replica site) lib/events
+CORE     := agent/core $(addprefix agent/core/,fence group membership placement quorum replica site witness) lib/events
 DAEMON   := agent/daemon $(addprefix agent/daemon/,api fence node peer resource site storage trace)
 MANAGER  := agent/manager agent/manager/report
 DRIVERS  := $(addprefix agent/drivers/,bgp nfs ocf postgres postgres/admin)

@@ -101,6 +101,7 @@ enum event_id {
 	EVENT_RESPONDER_DOWN = 218,
 	/* A node's stop was cancelled by a start request. */
 	EVENT_NODE_STOP_CANCELLED = 219,
+	EVENT_WITNESS_LEFT_OUT = 220, /* The data nodes continue without the witness (WT13). */
 	/* 3xx: views, leases and down confirmations */
 	EVENT_VIEW_PROPOSED = 300,
 	EVENT_VIEW_ACCEPTED = 301,

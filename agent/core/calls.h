@@ -22,7 +22,8 @@
  *   membership/state_loss.c, quorum/qdisk_priority.c, quorum/forced_quorum.c, quorum/qdisk_slots.c,
  *   quorum/qdisk.c, membership/view.c, fence/fence_exec.c, fence/power_on.c, fence/fence_plan.c,
  *   group/monitor.c, request_cluster.c, request.c, placement/auto_move.c, placement/scheduler.c,
- *   persist.c, membership/heartbeat.c, membership/heartbeat_tx.c, invariants.c, core.c
+ *   persist.c, witness/witness_label.c, witness/witness_snapshot.c, witness/witness_peer.c,
+ *   membership/heartbeat.c, membership/heartbeat_tx.c, invariants.c, core.c
  */
 #include "agent/core/state.h"
 
@@ -33,6 +34,7 @@
 #include "agent/core/fencing.h"
 #include "agent/core/replica.h"
 #include "agent/core/sites.h"
+#include "agent/core/witnesses.h"
 
 /*
  * ---- agent/core/emit.c: emitting actions and events, and flagging pending work (bits of enum
@@ -148,6 +150,8 @@ int record_version_compare(const struct record_version *a, const struct record_v
 /* Records that `epoch` is in use, so that no view is proposed with it. */
 void records_observe_epoch(struct core *c, uint64_t epoch);
 void records_on_desired_change(struct core *c);
+/* Makes `label` stand for the records of this node, which is a witness (WT5). */
+void records_set_label(struct core *c, const struct snapshot_label *label);
 struct record_version records_next_version(struct core *c);
 /* Returns the highest epoch among the versions of the group records and the cluster record. */
 uint64_t records_newest_epoch(const struct core *c);
@@ -177,6 +181,8 @@ void restore_default_records(struct core *c);
  * this node's (B12).
  */
 void restore_merge_peer_state(struct core *c, const struct durable_state *durable);
+/* Does the same, but leaves it to the caller to call records_on_desired_change(). */
+void restore_merge_records(struct core *c, const struct durable_state *durable);
 /* These return the index of the named object, or UINT16_MAX. */
 uint16_t restore_find_group(const struct core_config *cfg, const char name[NAME_SIZE]);
 uint16_t restore_find_monitor(const struct core_config *cfg, const char name[NAME_SIZE]);
@@ -193,7 +199,9 @@ uint8_t restore_find_node(const struct core_config *cfg, const char name[NAME_SI
 
 /* ---- agent/core/request_cluster.c: the cluster record, and requests about nodes and the whole
  * cluster ---- */
-void cluster_merge_peer_record(struct core *c, uint8_t node, const struct heartbeat_header *h);
+/* Merges the cluster record of `node`, whose timeout multiplier lasts for `ratio_left_us`. */
+void cluster_merge_record(struct core *c, uint8_t node, const struct cluster_desired *record,
+			  uint64_t ratio_left_us);
 void cluster_recommit_record(struct core *c);
 uint8_t cluster_handle_node_start(struct core *c, const struct request *r);
 uint8_t cluster_handle_node_stop(struct core *c, const struct request *r);

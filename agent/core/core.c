@@ -88,6 +88,25 @@ static bool is_node_config_valid(const struct core_config *cfg, uint8_t i)
 	       !(cfg->fence_tie && (!n->votes || n->storage_levels));
 }
 
+/*
+ * A witness without the cluster key runs nothing, and its cluster decides by majority. Two such
+ * witnesses would have no key with which to reach each other (WT1).
+ */
+static bool is_witness_config_valid(const struct core_config *cfg)
+{
+	unsigned int witnesses = 0;
+
+	for (uint8_t i = 0; i < cfg->n_nodes; i++) {
+		const struct core_node_config *n = &cfg->nodes[i];
+
+		if (n->keyless && (n->hosts || n->removed || n->n_fence_levels))
+			return false;
+		witnesses += n->keyless;
+	}
+	return !witnesses ||
+	       (witnesses == 1 && !cfg->arbiter && !cfg->fence_tie && !cfg->disk_timeout_us);
+}
+
 int core_config_validate(const struct core_config *cfg)
 {
 	uint64_t votes = 0;
@@ -121,7 +140,7 @@ int core_config_validate(const struct core_config *cfg)
 		return -EINVAL;
 	if (votes == 0 || votes > UINT32_MAX / 2)
 		return -EINVAL;
-	if (cfg->arbiter && !is_arbiter_config_valid(cfg))
+	if ((cfg->arbiter && !is_arbiter_config_valid(cfg)) || !is_witness_config_valid(cfg))
 		return -EINVAL;
 	/*
 	 * Only one of quorum disk, arbiter and fencing may decide an even split
@@ -354,6 +373,12 @@ static void dispatch_core_event(struct core *c, const struct core_event *event)
 	case CORE_EVENT_DISK:
 		qdisk_on_cycle_done(c, event);
 		break;
+	case CORE_EVENT_SNAPSHOT:
+		snapshot_on_fetched(c, event);
+		break;
+	case CORE_EVENT_KEYS_CHANGED:
+		snapshot_on_keys_changed(c);
+		break;
 	case CORE_EVENT_VOLUME:
 		replica_on_drbd_report(c, event);
 		break;
@@ -366,8 +391,10 @@ static void dispatch_core_event(struct core *c, const struct core_event *event)
 
 static void run_decisions(struct core *c)
 {
+	label_update(c);
 	timeout_ratio_update(c);
 	detector_evaluate_peers(c);
+	witness_update_exclusion(c);
 	node_mode_advance(c);
 	arbiter_update_quorum_state(c);
 	view_run_membership_protocol(c); /* also updates which absent voters count as off */
@@ -450,6 +477,7 @@ void core_step(struct core *c, const struct core_event *event, ha_time now,
 	c->not_converged |= core_is_pending(c, TODO_AGAIN);
 	address_probe_schedule(c);
 	qdisk_start_cycle_if_due(c);
+	snapshot_exchange_if_due(c);
 	/*
 	 * Revoke the kernel's permission to grant leases before a heartbeat reports that the grants
 	 * have stopped (K9).
@@ -479,6 +507,8 @@ ha_time core_next_deadline(const struct core *c)
 	t = ha_time_min(t, fence_exec_next_deadline(c));
 	t = ha_time_min(t, qdisk_next_deadline(c));
 	t = ha_time_min(t, site_next_deadline(c));
+	t = ha_time_min(t, ha_time_min(witness_next_deadline(c), snapshot_next_deadline(c)));
+	t = ha_time_min(t, label_next_deadline(c));
 	t = ha_time_min(t, c->groups.deadline);
 	t = ha_time_min(t, c->monitors.deadline);
 	if (c->cfg.arbiter)

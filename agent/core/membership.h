@@ -60,6 +60,8 @@ bool member_change_sender_is_newer(const struct core *c, const struct heartbeat_
 /* Returns the cluster record with the newest configuration on which a quorum has agreed. */
 const struct cluster_desired *member_change_newest_record(const struct core *c);
 bool member_change_is_local_turn(const struct core *c);
+/* Returns the nodes that the change in progress removes. They join no view any more (J8). */
+node_mask member_change_nodes_being_removed(const struct core *c);
 /*
  * Returns the time until which a membership change prevents new views, or HA_TIME_ZERO if it does
  * not.
@@ -174,6 +176,16 @@ ha_time node_mode_next_deadline(const struct core *c);
  * incarnation of this node of which there is no local record (P6).
  */
 void state_loss_check_heartbeat(struct core *c, const struct heartbeat_header *h);
+/* Whether state_loss_check_heartbeat() would find a loss. Changes nothing. */
+bool state_loss_is_reported(struct core *c, const struct heartbeat_header *h);
+/* Whether this node has no records, or already knows that it has lost state. */
+bool state_loss_would_cost_nothing(const struct core *c);
+/*
+ * Makes the same check with the incarnation of this node that a witness's snapshot names (WT12).
+ * `lease_us` is the longest lease of the snapshot's writer.
+ */
+void state_loss_on_sealed_incarnation(struct core *c, const struct known_incarnation *own,
+				      uint64_t lease_us);
 /* Whether the heartbeat comes from a node that has lost its state and does not know it yet. */
 bool state_loss_peer_is_unaware(struct core *c, uint8_t node, const struct heartbeat_header *h);
 /*

@@ -321,7 +321,8 @@ node_mask view_newest_members(const struct core *c)
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		const struct peer *p = &c->peers[n];
 
-		if (p->reachable && !p->mismatch && p->header.installed.epoch > newest.epoch)
+		if (p->reachable && !p->mismatch && !is_keyless(c, n) &&
+		    p->header.installed.epoch > newest.epoch)
 			newest = p->header.installed;
 	}
 	return newest.members;

@@ -164,6 +164,13 @@ static uint8_t displayed_node_mode(const struct core *c, uint8_t node,
 	return is_node_joining(c, node, info->state, now) ? NODE_MODE_STARTING : info->mode;
 }
 
+static ha_time quarantine_end(const struct core *c, uint8_t node)
+{
+	ha_time end = c->peers[node].quarantine_until;
+
+	return is_keyless(c, node) ? ha_time_max(end, c->witness.penalty_until) : end;
+}
+
 void core_get_peer_info(const struct core *c, uint8_t node, ha_time now, struct core_peer_info *ret)
 {
 	const struct peer *p = &c->peers[node];
@@ -191,8 +198,7 @@ void core_get_peer_info(const struct core *c, uint8_t node, ha_time now, struct 
 		.incarnation = h->incarnation,
 		.alive_at = p->verified ? h->peer[c->self].stamp : HA_TIME_ZERO,
 		.silence_us = is_self(c, node) ? 0 : p->silence_us + ha_time_since(now, c->now),
-		.quarantine_us =
-			p->quarantine_until.us ? ha_time_since(p->quarantine_until, now) : 0,
+		.quarantine_us = ha_time_since(quarantine_end(c, node), now),
 		.quarantines_us = p->reachable && node_mask_has(h->quarantined, c->self),
 		.config_differs = p->verified && p->config_differs,
 		/*

@@ -9,12 +9,18 @@
 #include <errno.h>
 #include <string.h>
 
+/* A witness that gains or loses the cluster key is replaced like a renamed node (J10). */
 static node_mask find_renamed_nodes(const struct core_config *a, const struct core_config *b)
 {
 	node_mask mask = 0;
 
-	for (uint8_t n = 0; n < a->n_nodes && n < b->n_nodes; n++)
-		mask |= object_name_equal(a->nodes[n].name, b->nodes[n].name) ? 0 : node_bit(n);
+	for (uint8_t n = 0; n < a->n_nodes && n < b->n_nodes; n++) {
+		const struct core_node_config *from = &a->nodes[n], *to = &b->nodes[n];
+
+		if (!object_name_equal(from->name, to->name) ||
+		    (from->keyless != to->keyless && !from->removed && !to->removed))
+			mask |= node_bit(n);
+	}
 	return mask;
 }
 
@@ -325,6 +331,7 @@ static void reset_indexed_state(struct core *c)
 static void migrate_core_state(const struct core *old, struct core *c, const struct index_map *map)
 {
 	core_init_local_header(c);
+	votes_load_from_config(c);
 	reset_indexed_state(c);
 	migrate_group_state(old, c, map);
 	migrate_volume_state(old, c, map);
@@ -344,6 +351,7 @@ static void migrate_core_state(const struct core *old, struct core *c, const str
 				has ? FENCE_CHECK_UNKNOWN : FENCE_CHECK_NONE;
 	}
 	fence_reset_verification(c);
+	witness_after_reconfigure(c);
 	if (c->reconfig.ready_hash == c->cfg.config_hash)
 		cluster_on_config_staged(c, &(struct core_event){0});
 	local_hb(c)->desired_digest = records_desired_digest(c);

@@ -49,6 +49,8 @@ uint64_t records_desired_digest(const struct core *c)
 {
 	uint64_t h = HASH64_INIT;
 
+	if (is_keyless(c, c->self))
+		return c->witness.label.id.number ? c->witness.label.digest : h;
 	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
 		const struct group_desired *g = &c->desired.groups[i];
 
@@ -141,6 +143,8 @@ bool records_peer_is_complete(struct core *c, unsigned int node)
 {
 	struct peer *p = &c->peers[node];
 
+	if (is_keyless(c, node))
+		return p->verified; /* This node supplies the witness's observed state (WT10). */
 	if (p->observed_digest_stale) {
 		p->observed_digest = records_observed_digest(c, p);
 		p->observed_digest_stale = false;
@@ -155,7 +159,14 @@ uint64_t records_newest_epoch(const struct core *c)
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		if (c->desired.groups[g].version.epoch > epoch)
 			epoch = c->desired.groups[g].version.epoch;
-	return epoch;
+	return epoch > c->witness.label.newest_epoch ? epoch : c->witness.label.newest_epoch;
+}
+
+void records_set_label(struct core *c, const struct snapshot_label *label)
+{
+	c->witness.label = *label;
+	local_hb(c)->snapshot = label->id;
+	local_hb(c)->desired_digest = records_desired_digest(c);
 }
 
 void records_on_desired_change(struct core *c)

@@ -110,7 +110,8 @@ static bool is_request_valid(const struct core *c, const struct request *r)
 	case REQUEST_ON_VOLUME:
 		return r->object < c->cfg.n_volumes && node;
 	case REQUEST_ON_NODE:
-		return node;
+		/* A witness takes no commands (WT1). A start only ends its quarantine. */
+		return node && (!is_keyless(c, r->target) || r->kind == REQUEST_NODE_START);
 	case REQUEST_ON_SITE:
 		return c->cfg.site;
 	case REQUEST_ON_CLUSTER:

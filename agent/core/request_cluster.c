@@ -24,13 +24,14 @@ static void log_cluster_record_change(struct core *c, const struct cluster_desir
 	}
 }
 
-void cluster_merge_peer_record(struct core *c, uint8_t node, const struct heartbeat_header *h)
+void cluster_merge_record(struct core *c, uint8_t node, const struct cluster_desired *record,
+			  uint64_t ratio_left_us)
 {
-	const struct cluster_desired previous = c->desired.cluster, *record = &h->cluster;
+	const struct cluster_desired previous = c->desired.cluster;
 
 	if (record->version.epoch &&
 	    record_version_compare(&record->version, &previous.version) == 0)
-		timeout_ratio_sync_countdown(c, h->ratio_left_us);
+		timeout_ratio_sync_countdown(c, ratio_left_us);
 	if (!lease_check_newer_record(c, node, &record->version, &previous.version))
 		return;
 	c->desired.cluster = *record;
@@ -40,9 +41,9 @@ void cluster_merge_peer_record(struct core *c, uint8_t node, const struct heartb
 		 * A new coordinator has merely rewritten the same timeout multiplier, so its
 		 * countdown continues.
 		 */
-		timeout_ratio_sync_countdown(c, h->ratio_left_us);
+		timeout_ratio_sync_countdown(c, ratio_left_us);
 	else
-		timeout_ratio_start_countdown(c, h->ratio_left_us);
+		timeout_ratio_start_countdown(c, ratio_left_us);
 	log_cluster_record_change(c, &previous);
 	site_on_cluster_record_change(c, &previous);
 	records_on_desired_change(c);
@@ -138,14 +139,20 @@ static bool may_change_membership(const struct core *c)
 		down_all_confirmed_stopped(c, votes_all_nodes(c) & ~members));
 }
 
+/* A witness without the cluster key stages nothing, and follows the coordinator (WT8). */
+static bool do_all_members_have_config(const struct core *c, uint64_t hash, bool ready)
+{
+	return !(local_hb(c)->installed.members & ~c->membership.keyless &
+		 ~members_with_config(c, hash, ready));
+}
+
 uint8_t cluster_commit_config(struct core *c, const struct request *r)
 {
 	const struct cluster_desired previous = c->desired.cluster;
 
 	if (r->value == 0)
 		return REPLY_BAD_VALUE;
-	if (r->value == previous.config_hash &&
-	    members_with_config(c, r->value, false) == local_hb(c)->installed.members)
+	if (r->value == previous.config_hash && do_all_members_have_config(c, r->value, false))
 		return REPLY_NOTHING_TO_DO;
 	/*
 	 * A configuration is applied on all members or on none, so every member must have validated
@@ -154,7 +161,7 @@ uint8_t cluster_commit_config(struct core *c, const struct request *r)
 	 */
 	if (c->desired.cluster.changes_members ||
 	    (c->reconfig.changes_members && !may_change_membership(c)) ||
-	    members_with_config(c, r->value, true) != local_hb(c)->installed.members)
+	    !do_all_members_have_config(c, r->value, true))
 		return REPLY_NOT_READY;
 	new_cluster_record_version(c, r);
 	if (c->desired.cluster.config_generation < c->cfg.config_generation)
@@ -529,7 +536,7 @@ uint8_t cluster_handle_stop_all(struct core *c, const struct request *r)
 	bool any = false;
 
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
-		if (!is_node_reachable(c, n) || is_leave_redundant(c, n, power))
+		if (is_keyless(c, n) || !is_node_reachable(c, n) || is_leave_redundant(c, n, power))
 			continue;
 		write_node_record(c, r, n, TARGET_OFFLINE, power);
 		any = true;
@@ -542,7 +549,7 @@ uint8_t cluster_handle_start_all(struct core *c, const struct request *r)
 	bool any = false;
 
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
-		if (!is_node_reachable(c, n) || !node_is_leaving(c, n))
+		if (is_keyless(c, n) || !is_node_reachable(c, n) || !node_is_leaving(c, n))
 			continue;
 		write_node_record(c, r, n, TARGET_ONLINE, POWER_NONE);
 		any = true;

@@ -314,11 +314,16 @@ static struct node_map build_node_map(const struct core *c, const struct durable
 	return map;
 }
 
-void restore_merge_peer_state(struct core *c, const struct durable_state *durable)
+void restore_merge_records(struct core *c, const struct durable_state *durable)
 {
 	struct node_map map = build_node_map(c, durable);
 
 	restore_all_records(c, durable, &map);
+}
+
+void restore_merge_peer_state(struct core *c, const struct durable_state *durable)
+{
+	restore_merge_records(c, durable);
 	records_on_desired_change(c);
 }
 

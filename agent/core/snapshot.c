@@ -151,6 +151,8 @@ static struct view load_peers(struct core *c, const struct cluster_snapshot *s, 
 
 		c->peers[n].grant_expiry = c->now; /* No earlier grants are outstanding. */
 		c->fencing.jobs[n].unverified = fails ? UINT8_MAX : 0;
+		if (c->cfg.nodes[c->self].keyless)
+			c->peers[c->self].fences[n].check = FENCE_CHECK_NONE;
 		if (c->peers[c->self].fences[n].check != FENCE_CHECK_NONE)
 			c->peers[c->self].fences[n].check = check ?: FENCE_CHECK_NORMAL;
 		/*
@@ -216,6 +218,8 @@ int core_new_simulated(const struct core_config *config, const struct cluster_sn
 	if (!node_mask_has(s->up, self))
 		return -ENOENT;
 	c->simulated = true;
+	/* A simulated witness is honest and has the records, so it needs no snapshots. */
+	c->membership.keyless = 0;
 	c->cfg.offload_interval_us = c->cfg.site_lease_us = 0;
 	c->node.leave_requested = s->headers[self].mode == NODE_MODE_STOPPING;
 	local_hb(c)->incarnation = c->node.first_incarnation = s->headers[self].incarnation;

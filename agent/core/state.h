@@ -37,8 +37,13 @@
  * the base-2 logarithm of the block's size.
  */
 #define CONFIRM_BLOCK_BITS 20
-#define KILL_GRACE_US	   (10 * USEC_PER_SEC)
-#define STORE_RETRY_US	   USEC_PER_SEC
+/*
+ * An upper bound on the number of epochs that a node can have accepted without its peers'
+ * knowledge.
+ */
+#define LOST_EPOCHS_BOUND (1ULL << 20)
+#define KILL_GRACE_US	  (10 * USEC_PER_SEC)
+#define STORE_RETRY_US	  USEC_PER_SEC
 /*
  * The longest configurable lease. It still fits the wire format when multiplied by the largest
  * timeout multiplier.
@@ -949,6 +954,8 @@ struct core_node_state {
 struct core_membership_state {
 	/* All nodes that have not been removed (J8). */
 	node_mask configured;
+	/* The witness without the cluster key, if there is one (WT1). */
+	node_mask keyless;
 	/* The highest epoch that this node has heard of. */
 	uint64_t highest_epoch;
 	/*
@@ -1083,6 +1090,8 @@ struct core_heartbeat_state {
 	 * a view. It is used to detect state loss (P6).
 	 */
 	uint64_t sent_stamps[STAMP_WORDS];
+	/* The timestamp of the newest heartbeat. */
+	ha_time last_stamp;
 	/* When the next periodic heartbeat is due. */
 	ha_time next_at;
 	ha_time last_sent_at;
@@ -1255,6 +1264,67 @@ struct core_fencing_state {
 	struct fence_job jobs[NODES_MAX];
 };
 
+enum snapshot_state {
+	SNAPSHOT_NOT_READ,
+	SNAPSHOT_UNREADABLE,   /* The seal is invalid (WT9). */
+	SNAPSHOT_OTHER_CONFIG, /* The writer had other nodes or objects (WT8). */
+	SNAPSHOT_MERGED,
+};
+
+/* The last snapshot that a data node has fetched from the witness. */
+struct read_snapshot {
+	struct snapshot_id id;
+	uint8_t state; /* enum snapshot_state */
+	/* The remaining fields are copies from the snapshot, or zeros if it is unreadable. */
+	uint64_t safety_hash, objects_hash;
+	struct cluster_desired cluster;
+	uint64_t ratio_left_us;
+};
+
+/* The last snapshot that a data node has offered to the witness (WT4). */
+struct offered_snapshot {
+	struct snapshot_id id, base;
+	uint64_t content;   /* a hash of its records and settings; 0: a new offer is needed */
+	uint64_t positions; /* a hash of its stamps and WAL positions */
+	ha_time at;	    /* when it was last sent */
+};
+
+/* An incarnation of a node, as in `last_seen` and the following fields of struct durable_state. */
+struct known_incarnation {
+	uint64_t incarnation;
+	ha_time stamp;
+	bool never_joined;
+};
+
+/* The witness without the cluster key (docs/design/witness.md). */
+struct core_witness_state {
+	/* On a data node: the exchange of snapshots. */
+	struct read_snapshot read;
+	struct offered_snapshot offer;
+	/* This node's offers up to this number are older than `read`, and must be read again. */
+	uint32_t offers_before_read;
+	struct known_incarnation sealed_incarnations[NODES_MAX];
+	struct snapshot_id fetched; /* the snapshot that the witness named at `fetched_at` */
+	ha_time fetched_at;
+	bool needs_evidence; /* The witness reports that this node has lost state (WT12). */
+
+	/* On a data node: the limits of its trust. */
+	uint64_t spent; /* of the allowance, as of `spent_at` (WT11) */
+	ha_time spent_at;
+	bool implausible;      /* The witness's last heartbeat has exceeded the allowance. */
+	ha_time waiting_since; /* Since then the data nodes have waited for the witness, or ZERO. */
+	/* The last time for which the witness was left out; ZERO: that time is over (WT13). */
+	ha_time penalized_at, penalty_until;
+	uint64_t penalty_us;
+	bool left_out;	     /* The witness is reported as unreachable, for any reason. */
+	ha_time quiet_until; /* EVENT_WITNESS_LEFT_OUT is not repeated before then. */
+
+	/* On the witness. */
+	struct snapshot_label label;
+	bool unsaved; /* The snapshot has newer stamps or WAL positions than the one on disk. */
+	ha_time saved_at;
+};
+
 /*
  * The complete state of one node. In a hot restart, each field is carried over by its name and path
  * (lib/startup/btf_migrate.h).
@@ -1298,6 +1368,7 @@ struct core {
 	struct core_requests_state requests;
 	struct core_fencing_state fencing;
 	struct site site;
+	struct core_witness_state witness;
 
 	/*
 	 * The local node has an entry too, so that most queries treat all nodes alike. The local
@@ -1313,6 +1384,29 @@ struct core {
 static inline bool is_self(const struct core *c, unsigned int node)
 {
 	return node == c->self;
+}
+
+static inline bool is_keyless(const struct core *c, unsigned int node)
+{
+	return node_mask_has(c->membership.keyless, node);
+}
+
+/* Whether this is a data node of a cluster that has a witness without the cluster key. */
+static inline bool core_has_witness_peer(const struct core *c)
+{
+	return c->membership.keyless && !is_keyless(c, c->self);
+}
+
+/* Returns the witness without the cluster key, which must exist. */
+static inline uint8_t core_witness_node(const struct core *c)
+{
+	return (uint8_t)node_mask_first(c->membership.keyless);
+}
+
+/* Whether `node` is a witness that this node reports as unreachable (WT13). */
+static inline bool is_left_out(const struct core *c, unsigned int node)
+{
+	return c->witness.left_out && is_keyless(c, node);
 }
 
 /* Returns the other node. A cluster with an arbiter has exactly two (A1). */
@@ -1371,6 +1465,11 @@ static inline bool view_equal(const struct view *a, const struct view *b)
 }
 
 static inline bool request_id_equal(const struct request_id *a, const struct request_id *b)
+{
+	return a->node == b->node && a->incarnation == b->incarnation && a->number == b->number;
+}
+
+static inline bool snapshot_id_equal(const struct snapshot_id *a, const struct snapshot_id *b)
 {
 	return a->node == b->node && a->incarnation == b->incarnation && a->number == b->number;
 }

@@ -224,6 +224,9 @@ static const struct event_info catalogue[] = {
 	 "{1time}{text}"},
 	{EVENT_NODE_STOP_CANCELLED, EVENT_NOTICE, "node-stop-cancelled", {NULL},
 	 "node {node} remains in the cluster: a start command cancelled its pending stop{text}"},
+	{EVENT_WITNESS_LEFT_OUT, EVENT_WARNING, "witness-left-out", {NULL},
+	 "{origin} does not count the vote of witness {node} for now{text}. See the log of "
+	 "holdfast-witness on {node}"},
 	{EVENT_VIEW_PROPOSED, EVENT_INFO, "view-proposed",
 	 {"bit mask of the members", "bit mask of the former members"},
 	 "{node} proposed a new cluster membership: {0nodes}{text}"},

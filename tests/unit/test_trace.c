@@ -286,6 +286,14 @@ static const struct qdisk_heartbeat disk_heartbeats[2] = {
 	 .empty = true},
 	{.incarnation = 9, .eligible = true},
 };
+static struct witness_snapshot written_snapshot = {
+	.id = {5, 6, 0},
+	.safety_hash = 7,
+	.objects_hash = 8,
+	.current_volumes = 9,
+	.state = {.generation = 1, .incarnation = 5, .epoch_reserve = 10},
+};
+
 static const struct core_event samples[] = {
 	{.type = CORE_EVENT_TICK},
 	{.type = CORE_EVENT_PERSISTED, .persisted = {.generation = 77, .result = -ENOSPC}},
@@ -332,6 +340,9 @@ static const struct core_event samples[] = {
 	{.type = CORE_EVENT_BPF_STATE, .kernel = {12, {{13}, {14}}, 0, NODE_NONE}},
 	{.type = CORE_EVENT_DELEGATION_REVOKED, .revoked = {15, {{16}, {17}}}},
 	{.type = CORE_EVENT_DISK_RECORDS, .disk_records = {&written.durable}},
+	{.type = CORE_EVENT_SNAPSHOT, .snapshot = {1, {5, 6, 0}, &written_snapshot}},
+	{.type = CORE_EVENT_SNAPSHOT, .snapshot = {1, {7, 8, 1}, NULL}},
+	{.type = CORE_EVENT_KEYS_CHANGED},
 	{.type = CORE_EVENT_DISK,
 	 .disk = {.round = 10, .slots = disk_heartbeats, .poison_pill = {11, 1}}},
 	{.type = CORE_EVENT_DISK, .disk = {.round = 12, .result = -EIO, .text = "gone"}},
@@ -367,6 +378,11 @@ static void assert_same_event(struct core_event *got, const struct core_event *s
 		assert_memory_equal(got->disk_records.state, &written.durable,
 				    sizeof written.durable);
 		got->disk_records = sample->disk_records;
+	}
+	if (got->type == CORE_EVENT_SNAPSHOT && sample->snapshot.snapshot) {
+		assert_memory_equal(got->snapshot.snapshot, &written_snapshot,
+				    sizeof written_snapshot);
+		got->snapshot.snapshot = sample->snapshot.snapshot;
 	}
 	if (got->type == CORE_EVENT_DISK) {
 		if (sample->disk.slots)

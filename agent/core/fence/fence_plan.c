@@ -133,9 +133,10 @@ static bool executor_has_failed(const struct core *c, unsigned int executor, uns
 	return state == FENCE_FAILED;
 }
 
+/* A witness without the cluster key does not count, because it cannot fence (WT1). */
 static bool is_responsive_member(const struct core *c, unsigned int n)
 {
-	return node_mask_has(local_hb(c)->installed.members, n) &&
+	return node_mask_has(local_hb(c)->installed.members & ~c->membership.keyless, n) &&
 	       (is_self(c, n) || (c->peers[n].reachable && !c->peers[n].unresponsive));
 }
 

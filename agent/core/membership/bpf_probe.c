@@ -288,6 +288,8 @@ bool core_probe_is_due(const struct core *c, uint8_t node)
 	uint64_t interval = c->cfg.interval_us, beats = c->cfg.timeout_us / interval;
 	uint64_t rarely_us = beats / 3 * interval - interval / 2;
 
+	if (is_keyless(c, node))
+		return false;
 	if (beats < PROBE_BEATS_MIN || p->unresponsive || offload_must_probe(c, node))
 		return true;
 	if (responder_path_is_congested(c, node))
@@ -344,7 +346,7 @@ static void fill_delegation(const struct core *c, struct delegation *d)
 {
 	memset(d, 0, sizeof *d);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
-		if (!c->cfg.kernel || !lease_may_grant(c, n))
+		if (!c->cfg.kernel || is_keyless(c, n) || !lease_may_grant(c, n))
 			continue;
 		d->incarnation[n] = c->peers[n].member_incarnation;
 		d->excluded[n] = lease_exclusion_epoch(c, n);

@@ -90,6 +90,8 @@ void quarantine_release_node(struct core *c, uint8_t node)
 		core_log(c, EVENT_NODE_RELEASED, node);
 	p->quarantine_until = HA_TIME_ZERO;
 	p->n_flaps = p->strikes = 0;
+	if (is_keyless(c, node))
+		c->witness.penalty_until = HA_TIME_ZERO;
 	core_set_pending(c, TODO_AGAIN);
 }
 
@@ -102,7 +104,7 @@ node_mask quarantine_local_set(const struct core *c)
 	node_mask mask = 0;
 
 	for (uint8_t n = 0; local_hb(c)->installed.epoch && n < c->cfg.n_nodes; n++)
-		mask |= c->peers[n].quarantine_until.us ? node_bit(n) : 0;
+		mask |= c->peers[n].quarantine_until.us || is_left_out(c, n) ? node_bit(n) : 0;
 	return mask;
 }
 

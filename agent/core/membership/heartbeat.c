@@ -35,7 +35,7 @@ static struct peer_entry build_peer_entry(struct core *c, uint8_t n, ha_time now
 	struct peer_entry e = {
 		.incarnation = p->echo_incarnation,
 		.stamp = p->echo_stamp,
-		.reachable = p->reachable,
+		.reachable = p->reachable && !is_left_out(c, n),
 		.paths = p->paths,
 		.age_us = saturate_u32(ha_time_since(now, p->echo_received)),
 	};
@@ -102,7 +102,7 @@ const struct heartbeat *core_build_heartbeat(struct core *c, ha_time now)
 	now = ha_time_max(now, c->now);
 	*h = *local_hb(c);
 	h->sequence = ++c->heartbeat.sequence;
-	h->stamp = now;
+	h->stamp = c->heartbeat.last_stamp = now;
 	if (h->mode == NODE_MODE_STOPPED && !arbiter_may_announce_stop(c))
 		/* Announce STOPPED only once the mark of a clean stop is on disk (A12). */
 		h->mode = NODE_MODE_STOPPING;
@@ -177,6 +177,8 @@ static void reset_peer_for_incarnation(struct core *c, uint8_t node, uint64_t in
 	p->responder.fips_blocked_epoch = 0;
 	down_end_confirmation(c, node, DOWN_RECORD_ALL);
 	p->lease_until = HA_TIME_ZERO;
+	if (is_keyless(c, node))
+		witness_on_new_incarnation(c, node);
 }
 
 static void compare_config_hashes(struct core *c, uint8_t node, const struct heartbeat_header *h)
@@ -251,6 +253,7 @@ static bool header_affects_placement(const struct heartbeat_header *a,
 	       a->released != b->released || a->lease_epoch != b->lease_epoch ||
 	       a->holds_nothing != b->holds_nothing || a->system_disk != b->system_disk ||
 	       a->store_failed != b->store_failed ||
+	       !snapshot_id_equal(&a->snapshot, &b->snapshot) ||
 	       connectivity_placement_bits(a, heartbeat_connectivity(a)) !=
 		       connectivity_placement_bits(b, heartbeat_connectivity(b));
 }
@@ -305,7 +308,7 @@ static void apply_peer_header(struct core *c, uint8_t node, const struct heartbe
 	}
 	/* Once the start-up wait has ended on one node, it has ended on all (S2). */
 	local_hb(c)->startup_done |= h->startup_done;
-	cluster_merge_peer_record(c, node, h);
+	cluster_merge_record(c, node, &h->cluster, h->ratio_left_us);
 	lease_apply_heartbeat_grant(c, node, h);
 	site_lease_on_heartbeat(c, h);
 	lease_check_for_exclusion(c, node, h);
@@ -447,6 +450,7 @@ static void apply_peer_records(struct core *c, uint8_t node, const struct heartb
 void heartbeat_receive(struct core *c, const struct heartbeat *v, uint8_t link)
 {
 	const struct heartbeat_header *h = &v->header;
+	struct heartbeat_header filtered;
 	struct peer *p;
 
 	if (!node_mask_has(votes_all_nodes(c), h->node) || is_self(c, h->node) ||
@@ -454,6 +458,11 @@ void heartbeat_receive(struct core *c, const struct heartbeat *v, uint8_t link)
 	    (h->n_peers != c->cfg.n_nodes && h->safety_hash == c->cfg.safety_hash))
 		return;
 	p = &c->peers[h->node];
+	if (is_keyless(c, h->node)) {
+		if (!witness_filter_header(c, h, &filtered))
+			return;
+		h = &filtered;
+	}
 	if (state_loss_peer_is_unaware(c, h->node, h) || h->incarnation < p->last_seen)
 		/*
 		 * Ignore a heartbeat from an earlier incarnation, or from a node that does not yet
@@ -478,9 +487,11 @@ void heartbeat_receive(struct core *c, const struct heartbeat *v, uint8_t link)
 		apply_peer_header(c, h->node, h);
 	/*
 	 * Use the records only if their indexes refer to the same groups and resources as ours (D4,
-	 * C3).
+	 * C3). Records from a witness come only in its snapshot (WT3).
 	 */
-	if (node_has_same_objects(c, h->node))
+	if (is_keyless(c, h->node))
+		witness_on_heartbeat(c, h->node);
+	else if (node_has_same_objects(c, h->node))
 		apply_peer_records(c, h->node, v);
 	p->silence_us = 0;
 	p->late = false;

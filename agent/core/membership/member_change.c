@@ -91,6 +91,17 @@ static bool enough_voters_remain(const struct core_config *a, const struct core_
 	return !nodes_removed_by(a, b) || voters > 1;
 }
 
+node_mask member_change_nodes_being_removed(const struct core *c)
+{
+	const struct cluster_desired *record = &c->desired.cluster;
+
+	if (!record->changes_members)
+		return 0;
+	if (is_keyless(c, c->self))
+		return c->witness.label.removes;
+	return record->config_hash == c->reconfig.ready_hash ? c->reconfig.removes : 0;
+}
+
 /* ---- changing `takeover` (J9) ---- */
 
 /*
@@ -390,7 +401,8 @@ bool member_change_is_local_turn(const struct core *c)
 {
 	unsigned int n;
 
-	node_mask_for_each (n, c->membership.configured & (node_bit(c->self) - 1)) {
+	node_mask_for_each (n, c->membership.configured & ~c->membership.keyless &
+				       (node_bit(c->self) - 1)) {
 		const struct peer *p = &c->peers[n];
 
 		if (p->header.config_hash == c->desired.cluster.config_hash)

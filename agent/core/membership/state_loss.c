@@ -8,12 +8,6 @@
 #include "lib/util/hash.h"
 
 /*
- * An upper bound on the number of epochs that a node can have accepted without its peers'
- * knowledge.
- */
-#define LOST_EPOCHS_BOUND (1ULL << 20)
-
-/*
  * A new machine raises the node's incarnation by this much, and `holdfast restore` by more. Half of
  * it is taken for such a leap, because the old machine may have restarted meanwhile (P11).
  */
@@ -169,6 +163,9 @@ static void restart_above_incarnation(struct core *c, uint64_t incarnation, uint
 	local_hb(c)->lost_state = true;
 	local_hb(c)->never_joined = false;
 	replicas_mark_records_stale(c);
+	/* A witness cannot mark its snapshot as possibly stale, so it discards it (WT7). */
+	if (is_keyless(c, c->self))
+		records_set_label(c, &(struct snapshot_label){0});
 	if (incarnation > local_hb(c)->incarnation)
 		local_hb(c)->incarnation = incarnation;
 	if (c->lease.valid)
@@ -207,16 +204,26 @@ void state_loss_on_view_accepted(struct core *c, node_mask members)
 		replicas_mark_records_stale(c);
 }
 
+/* If the sender has other nodes configured, its entry at our index may describe another (D4). */
+static bool may_reveal_state_loss(const struct core *c, const struct heartbeat_header *h)
+{
+	return (h->safety_hash == c->cfg.safety_hash || member_change_sender_is_newer(c, h)) &&
+	       may_have_lost_state(c);
+}
+
+bool state_loss_is_reported(struct core *c, const struct heartbeat_header *h)
+{
+	return may_reveal_state_loss(c, h) && echoes_unknown_incarnation(c, &h->peer[c->self]);
+}
+
+bool state_loss_would_cost_nothing(const struct core *c)
+{
+	return has_blank_state(c) || local_hb(c)->lost_state;
+}
+
 void state_loss_check_heartbeat(struct core *c, const struct heartbeat_header *h)
 {
-	const struct peer_entry *our_entry = &h->peer[c->self];
-
-	/*
-	 * If the sender has other nodes configured, its entry at our index may describe a different
-	 * node (D4).
-	 */
-	if ((h->safety_hash != c->cfg.safety_hash && !member_change_sender_is_newer(c, h)) ||
-	    !may_have_lost_state(c))
+	if (!may_reveal_state_loss(c, h))
 		return;
 	if (local_hb(c)->lost_state && h->lease_us > c->lease.longest_us)
 		/*
@@ -224,11 +231,21 @@ void state_loss_check_heartbeat(struct core *c, const struct heartbeat_header *h
 		 * assume the lease duration that the peer reports.
 		 */
 		assume_outstanding_grants(c, h->lease_us);
-	if (!echoes_unknown_incarnation(c, our_entry))
+	if (!state_loss_is_reported(c, h))
 		return;
 	records_observe_epoch(c, h->promised);
 	records_observe_epoch(c, h->installed.epoch);
-	restart_above_incarnation(c, our_entry->incarnation, h->lease_us);
+	restart_above_incarnation(c, h->peer[c->self].incarnation, h->lease_us);
+}
+
+void state_loss_on_sealed_incarnation(struct core *c, const struct known_incarnation *own,
+				      uint64_t lease_us)
+{
+	const struct peer_entry echo = {
+		.incarnation = own->incarnation, .stamp = own->stamp, .age_us = UINT32_MAX};
+
+	if (may_have_lost_state(c) && echoes_unknown_incarnation(c, &echo))
+		restart_above_incarnation(c, own->incarnation, lease_us);
 }
 
 void state_loss_on_unknown_slot(struct core *c, const struct qdisk_heartbeat *slot)

@@ -48,24 +48,15 @@ static bool joiner_has_matching_objects(const struct core *c, unsigned int n)
 	       (votes_is_quorate(c, same) || !(others & local_hb(c)->installed.members));
 }
 
-/*
- * Returns whether the current membership change removes `n`. Such a node joins no view, so that it
- * continues to run nothing (J8).
- */
-static bool is_being_removed(const struct core *c, unsigned int n)
-{
-	return c->desired.cluster.changes_members &&
-	       c->desired.cluster.config_hash == c->reconfig.ready_hash &&
-	       node_mask_has(c->reconfig.removes, n);
-}
-
 static bool is_view_candidate(const struct core *c, unsigned int n)
 {
 	const struct peer *p = &c->peers[n];
 
 	return p->reachable && !p->mismatch && p->header.mode != NODE_MODE_STOPPED &&
+	       !is_left_out(c, n) &&
 	       (node_mask_has(local_hb(c)->installed.members, n) ||
-		(joiner_has_matching_objects(c, n) && !is_being_removed(c, n)));
+		(joiner_has_matching_objects(c, n) &&
+		 !node_mask_has(member_change_nodes_being_removed(c), n)));
 }
 
 /*
@@ -102,6 +93,8 @@ static void build_clique_input(const struct core *c, const struct clique_cache_k
 	unsigned int n;
 
 	*ret = (struct clique_input){.preferred = q->members};
+	/* A witness has no group records, but the same numbers in its label (WT5). */
+	memcpy(ret->groups, c->witness.label.groups, sizeof ret->groups);
 	node_mask_for_each (n, q->candidates)
 		ret->edges[n] = mutually_reachable_nodes(reaches, n);
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
@@ -426,7 +419,8 @@ static bool all_members_accepted(const struct core *c, const struct view *v)
 		    p->header.incarnation != p->member_incarnation)
 			return false;
 	}
-	return true;
+	/* A data node's cluster record comes with its acceptance, but a witness's does not (WT6). */
+	return !(v->members & c->membership.keyless) || snapshot_is_merged(c);
 }
 
 /* Whether this node has a proposal that can still succeed. */
@@ -475,8 +469,8 @@ static bool may_propose_view(const struct core *c)
 {
 	node_mask m = local_hb(c)->proposed;
 
-	return m && split_choose_proposer(c, m) == c->self && votes_is_quorate(c, m) &&
-	       state_loss_allows_view(c, m) && view_is_agreed_by_all(c) &&
+	return m && !is_keyless(c, c->self) && split_choose_proposer(c, m) == c->self &&
+	       votes_is_quorate(c, m) && state_loss_allows_view(c, m) && view_is_agreed_by_all(c) &&
 	       !is_local_proposal_pending(c);
 }
 

@@ -21,7 +21,7 @@ bool config_pause_may_begin(const struct core *c)
 	uint64_t hash = local_hb(c)->pending_hash;
 	unsigned int n;
 
-	node_mask_for_each (n, local_hb(c)->installed.members) {
+	node_mask_for_each (n, local_hb(c)->installed.members & ~c->membership.keyless) {
 		if (c->peers[n].header.pending_hash != hash)
 			return false;
 	}
@@ -36,7 +36,7 @@ ha_time config_pause_rollout_end(const struct core *c)
 
 	if (!hash)
 		return HA_TIME_ZERO;
-	node_mask_for_each (n, local_hb(c)->installed.members) {
+	node_mask_for_each (n, local_hb(c)->installed.members & ~c->membership.keyless) {
 		if (c->peers[n].header.pending_hash == hash)
 			end = HA_TIME_NEVER;
 		else if (!is_self(c, n))

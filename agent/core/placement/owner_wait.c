@@ -10,20 +10,31 @@
 /* A node that is reachable again needs up to two timeouts to join a view (V2, V3). */
 #define REJOIN_TIMEOUTS 3
 
+/* Whether this node has missed no takeover since a record of `epoch` named `owner` (L31). */
+static bool can_vouch_for_record(const struct core *c, uint8_t owner, uint64_t epoch)
+{
+	const struct peer *p = &c->peers[owner];
+	bool included = node_mask_has(local_hb(c)->accepted.members, owner);
+
+	return epoch >= (included ? p->excluded : p->excluded_before) &&
+	       epoch > c->membership.forgotten_epoch;
+}
+
 static bool can_vouch(const struct core *c)
 {
+	const uint64_t *owned_since = c->witness.label.owned_since;
+
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
 		const struct group_desired *record = &c->desired.groups[g];
 
-		if (record->owner == NODE_NONE)
-			continue;
-		const struct peer *p = &c->peers[record->owner];
-		bool included = node_mask_has(local_hb(c)->accepted.members, record->owner);
-
-		if (record->version.epoch < (included ? p->excluded : p->excluded_before) ||
-		    record->version.epoch <= c->membership.forgotten_epoch)
+		if (record->owner != NODE_NONE &&
+		    !can_vouch_for_record(c, record->owner, record->version.epoch))
 			return false;
 	}
+	/* A witness has only the oldest record of each owner, which is the one that matters (WT5). */
+	for (uint8_t n = 0; is_keyless(c, c->self) && n < c->cfg.n_nodes; n++)
+		if (owned_since[n] && !can_vouch_for_record(c, n, owned_since[n]))
+			return false;
 	return true;
 }
 

@@ -285,7 +285,8 @@ bool lease_check_newer_record(struct core *c, uint8_t node, const struct record_
  */
 void lease_check_for_exclusion(struct core *c, uint8_t node, const struct heartbeat_header *header)
 {
-	if (c->cfg.arbiter || !local_hb(c)->installed.epoch ||
+	/* A witness could otherwise end a lease that does not depend on its grants (WT10). */
+	if (c->cfg.arbiter || is_keyless(c, node) || !local_hb(c)->installed.epoch ||
 	    node_mask_has(header->installed.members, c->self) ||
 	    header->installed.epoch <= local_hb(c)->installed.epoch)
 		return;

@@ -102,6 +102,9 @@ uint8_t split_choose_proposer(const struct core *c, node_mask nodes)
 	node_mask writers = 0;
 	unsigned int n;
 
+	/* A witness without the cluster key never coordinates (WT1). */
+	if (c->membership.keyless && nodes != c->membership.keyless)
+		return (uint8_t)node_mask_first(nodes & ~c->membership.keyless);
 	node_mask_for_each (n, votes_is_majority(c, nodes) ? 0 : nodes)
 		writers |= c->peers[n].header.qdisk_ok ? node_bit(n) : 0;
 	return (uint8_t)node_mask_first(writers ? writers : nodes);

@@ -20,6 +20,12 @@ static bool all_nodes_support_reduction(const struct core *c)
 
 static bool can_keep_a_group_running(const struct core *c, node_mask nodes)
 {
+	unsigned int n;
+
+	/* A witness that is leaving knows only the owners (WT5). */
+	node_mask_for_each (n, nodes)
+		if (c->witness.label.groups[n])
+			return true;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		if (c->desired.groups[g].target_state == TARGET_ONLINE &&
 		    (node_mask_has(nodes, c->desired.groups[g].owner) ||

@@ -9,9 +9,10 @@ node_mask votes_all_nodes(const struct core *c)
 
 void votes_load_from_config(struct core *c)
 {
-	c->membership.configured = 0;
+	c->membership.configured = c->membership.keyless = 0;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		c->membership.configured |= c->cfg.nodes[n].removed ? 0 : node_bit(n);
+		c->membership.keyless |= c->cfg.nodes[n].keyless ? node_bit(n) : 0;
 		c->quorum.votes[n] = c->cfg.nodes[n].votes;
 	}
 	c->quorum.votes_total = votes_sum(c, c->membership.configured);

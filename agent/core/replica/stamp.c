@@ -71,6 +71,13 @@ void stamp_on_peer_record(struct core *c, unsigned int v, unsigned int node,
 		replica->peer_checked_stamp = record->stamps[get_stamp_index(c, v, node)];
 }
 
+void stamp_on_witness_snapshot(struct core *c, unsigned int witness)
+{
+	/* The snapshot has been merged, so the local records have the witness's stamps. */
+	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
+		stamp_on_peer_record(c, v, witness, &c->desired.volumes[v]);
+}
+
 /*
  * Stamps are not part of any digest, and a heartbeat may have several parts. An installed view
  * therefore does not prove that the stamps which its members remember have arrived.

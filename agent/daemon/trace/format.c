@@ -109,7 +109,10 @@ static void serialize_node_config(struct codec *c, struct core_node_config *n)
 {
 	serialize_name(c, n->name);
 	codec_u32(c, &n->votes);
-	codec_bool(c, &n->hosts);
+	struct codec_bits flags = codec_bits_begin(c);
+	codec_bit(c, &flags, &n->hosts);
+	codec_bit(c, &flags, &n->keyless);
+	codec_bits_end(c, &flags);
 	codec_bool(c, &n->removed);
 	codec_u64(c, &n->fence_delay_us);
 	codec_u8(c, &n->n_fence_levels);
@@ -444,6 +447,34 @@ static void serialize_disk_records(struct codec *c, struct trace_scratch *scratc
 	trace_serialize_durable_state(c, codec_unconst(event->disk_records.state));
 }
 
+static void serialize_snapshot_id(struct codec *c, struct snapshot_id *id)
+{
+	codec_u64(c, &id->incarnation);
+	codec_u32(c, &id->number);
+	codec_u8(c, &id->node);
+}
+
+/* Encodes or decodes a witness's snapshot and its stated id. It must be the last field. */
+static void serialize_snapshot(struct codec *c, struct trace_scratch *scratch,
+			       struct core_event *event, void *)
+{
+	bool readable = !c->is_reader && event->snapshot.snapshot;
+	struct witness_snapshot *s;
+
+	serialize_snapshot_id(c, &event->snapshot.id);
+	codec_bool(c, &readable);
+	if (c->is_reader)
+		event->snapshot.snapshot = readable ? &scratch->snapshot : NULL;
+	if (!readable)
+		return;
+	s = codec_unconst(event->snapshot.snapshot);
+	serialize_snapshot_id(c, &s->id);
+	codec_u64(c, &s->safety_hash);
+	codec_u64(c, &s->objects_hash);
+	codec_u64(c, &s->current_volumes);
+	trace_serialize_durable_state(c, &s->state);
+}
+
 /* ---- the fields of each event ---- */
 
 /* Selects the serializer by the field's C type. */
@@ -548,6 +579,8 @@ static const struct {
 	TRACED_FIELD(ADDRESS_PROBED, asked.operation), TRACED_FIELD(ADDRESS_PROBED, asked.result),
 	TRACED_FIELD(ADDRESS_PROBED, asked.text),
 	TRACED_FIELD(DISK_RECORDS, disk_records.state),
+	TRACED_FIELD(SNAPSHOT, snapshot.node),
+	{CORE_EVENT_SNAPSHOT, offsetof(struct core_event, snapshot.snapshot), serialize_snapshot},
 	TRACED_FIELD(DISK, disk.round), TRACED_FIELD(DISK, disk.result),
 	TRACED_FIELD(DISK, disk.poison_pill.incarnation),
 	TRACED_FIELD(DISK, disk.poison_pill.by), TRACED_FIELD(DISK, disk.text),

@@ -8,6 +8,7 @@
  */
 
 #include "agent/daemon/trace/trace.h"
+#include "include/witness.h"
 #include "lib/util/codec.h"
 
 #define TRACE_MAGIC	   "HFtraceR"
@@ -27,6 +28,7 @@ struct trace_scratch {
 	char text[UINT8_MAX + 1];
 	struct qdisk_heartbeat beats[NODES_MAX];
 	struct durable_state durable; /* another node's state, as read from the quorum disk */
+	struct witness_snapshot snapshot;
 };
 
 /* Encodes or decodes a configuration and `orphans`, one flag per resource. Sets *ret_limits. */
