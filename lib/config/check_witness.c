@@ -3,24 +3,8 @@
 #include "lib/config/internal.h"
 
 #include <inttypes.h>
-#include <string.h>
 
-static void check_key_is_unique(const struct config *config, const struct node_config *node,
-				struct config_report *report)
-{
-	for (const struct node_config *other = config->nodes; other < node; other++)
-		if (other->keyless &&
-		    memcmp(other->witness_key, node->witness_key, sizeof node->witness_key) == 0) {
-			config_error(report, CONFIG_NODE, node,
-				     "witness \"%s\" has the same witness_key, so each could vote "
-				     "for the other. Give each witness its own key",
-				     other->name);
-			return;
-		}
-}
-
-static void check_keyless_node(const struct config *config, const struct node_config *node,
-			       struct config_report *report)
+static void check_keyless_node(const struct node_config *node, struct config_report *report)
 {
 	if (node->removed) {
 		config_error(report, CONFIG_NODE, node,
@@ -36,26 +20,21 @@ static void check_keyless_node(const struct config *config, const struct node_co
 		config_error(report, CONFIG_NODE, node,
 			     "a witness with a witness_key is never fenced, because it runs "
 			     "nothing and may serve other clusters. Remove its fence setting");
-	check_key_is_unique(config, node, report);
 }
 
-static void check_witnesses_are_no_majority(const struct config *config,
-					    const struct node_config *witness,
-					    struct config_report *report)
+static void check_witness_is_no_majority(const struct config *config,
+					 const struct node_config *witness,
+					 struct config_report *report)
 {
-	uint32_t total = 0, keyless = 0;
+	uint32_t total = 0;
 
-	for (uint8_t n = 0; n < config->n_nodes; n++) {
+	for (uint8_t n = 0; n < config->n_nodes; n++)
 		total += config->nodes[n].votes;
-		if (config_is_keyless(config, n))
-			keyless += config->nodes[n].votes;
-	}
-	if (2 * keyless > total)
+	if (2 * witness->votes > total)
 		config_error(report, CONFIG_NODE, witness,
-			     "the witnesses with a witness_key have a majority of their own "
-			     "(%" PRIu32 " of %" PRIu32 " votes). Remove a witness, or give the "
-			     "other nodes more votes",
-			     keyless, total);
+			     "a witness with a witness_key must not have a majority of its own "
+			     "(%" PRIu32 " of %" PRIu32 " votes). Give it fewer votes",
+			     witness->votes, total);
 }
 
 /*
@@ -70,12 +49,18 @@ void config_check_witnesses(const struct config *config, struct config_report *r
 		const struct node_config *node = &config->nodes[n];
 
 		if (node->keyless)
-			check_keyless_node(config, node, report);
+			check_keyless_node(node, report);
 		else if (node->witness_port != CONFIG_WITNESS_PORT)
 			config_error(report, CONFIG_NODE, node,
 				     "witness_port has no effect without witness_key. Set "
 				     "witness_key, or remove witness_port");
-		if (node->keyless && !first)
+		/* Members must reach each other, and two such witnesses share no key. */
+		if (node->keyless && first)
+			config_error(report, CONFIG_NODE, node,
+				     "only one node can have a witness_key, and \"%s\" has one. "
+				     "Remove one of the two witnesses",
+				     first->name);
+		else if (node->keyless)
 			first = node;
 	}
 	if (!first)
@@ -84,5 +69,5 @@ void config_check_witnesses(const struct config *config, struct config_report *r
 		config_error(report, CONFIG_NODE, first,
 			     "a witness with a witness_key cannot be used together with a quorum "
 			     "disk. Remove the witness or quorum_disk");
-	check_witnesses_are_no_majority(config, first, report);
+	check_witness_is_no_majority(config, first, report);
 }
