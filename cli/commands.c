@@ -448,8 +448,19 @@ static const struct cli_option setup_options[] = {
 
 static const struct cli_option join_options[] = {
 	{"code", 0, "FILE", "read the join code from FILE, readable only by root (default: ask)"},
-	{"witness", 0, NULL, "join as a witness, which votes but runs no groups"},
+	{"witness", 0, NULL, "join as a witness, which votes and gets no secret of the cluster"},
 	BMC_OPTIONS,
+	{0},
+};
+
+static const struct cli_option node_add_options[] = {
+	{"witness", 0, NULL,
+	 "admit only a witness, so that the machine cannot get the cluster key"},
+	{0},
+};
+
+static const struct cli_option node_replace_options[] = {
+	{"with-cluster-key", 0, NULL, "make a witness a full node again, as version 0.10.0 needs"},
 	{0},
 };
 
@@ -587,7 +598,7 @@ const struct cli_command cli_commands[] = {
 	 leave_options, cli_run_change_command,
 	 CONFIRMED_CHANGE("NodeReboot", "node", "node", "Reboot", "rebooted")},
 	{"node add", "", 0, 0, "add a new machine to the cluster",
-	 "Prints the command to run on the new machine. All groups keep running.", NULL,
+	 "Prints the command to run on the new machine. All groups keep running.", node_add_options,
 	 cli_run_setup_tool, "add"},
 	{"node remove", "NODE", 1, 1, "remove a node from the cluster",
 	 "The node's groups move to other nodes first. If the node is unreachable, you must first "
@@ -595,8 +606,8 @@ const struct cli_command cli_commands[] = {
 	 node_remove_options, cli_node_remove, NULL},
 	{"node replace", "NODE", 1, 1, "replace a lost node with a new machine",
 	 "Prints the command to run on the new machine, which may have another name and other "
-	 "addresses. The old machine must stay off.",
-	 NULL, cli_run_setup_tool, "replace"},
+	 "addresses. The old machine must stay off. A witness gets a new key of its own.",
+	 node_replace_options, cli_run_setup_tool, "replace"},
 	{"maintenance on", "", 0, 0, "leave services running, but suspend automatic recovery",
 	 "Applies to the whole cluster, unless --node or --group is given. You can then stop and "
 	 "start the services by hand. Monitors keep reporting, and a node that loses quorum still "
@@ -793,6 +804,11 @@ const struct cli_command cli_commands[] = {
 	 "The default for FILE is " CLI_DEFAULT_CONFIG
 	 ". Exit status: 0 the file is valid, 2 it has errors, 66 it cannot be read.",
 	 check_options, cli_config_check, NULL},
+	{"config ticket", "[FILE]", 0, 1, "print the ticket for the witness",
+	 "'holdfast-witness add' reads the ticket on a witness that cannot use 'holdfast join', "
+	 "such as a container. The ticket contains the witness's key. The default for FILE is " CLI_DEFAULT_CONFIG
+	 ".",
+	 NULL, cli_config_ticket, NULL},
 	{"config apply", "FILE", 1, 1, "apply a configuration file to the whole cluster",
 	 "Every node checks the file first. Then either all nodes apply it or none does. Unchanged "
 	 "resources keep running.",

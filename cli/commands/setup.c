@@ -3,6 +3,7 @@
 #include "cli/call.h"
 
 #include "cli/cli.h"
+#include "cli/commands/config.h"
 #include "cli/text.h"
 #include "cli/tool.h"
 #include "include/hb.h"
@@ -84,10 +85,23 @@ enum cli_exit cli_run_setup_tool(struct cli *cli, const struct cli_args *args)
 				"settings without prompting, use --yes",
 				cli->command);
 	code = tool_run_and_wait(cli, argv);
-	/* Without systemd the daemon has not been started, so there is no status to wait for. */
-	return code == CLI_OK && !adds && access("/run/systemd/system", F_OK) == 0
-		       ? show_status_when_healthy(cli)
-		       : code;
+	/* Without systemd the daemon has not been started, and a witness has no daemon. */
+	if (code != CLI_OK || adds || cli_has_option(args, "witness") ||
+	    access("/run/systemd/system", F_OK) < 0)
+		return code;
+	return show_status_when_healthy(cli);
+}
+
+enum cli_exit cli_config_ticket(struct cli *cli, const struct cli_args *args)
+{
+	char *argv[5] = {(char *)PROGRAM, (char *)"ticket", NULL};
+
+	if (cli->host)
+		cli_usage_error(cli, "'%s' reads a local file, so it does not accept --host",
+				cli->command);
+	append_argument(argv, "file", args->arg[0] ? args->arg[0] : CLI_DEFAULT_CONFIG);
+	append_argument(argv, "json", cli->json ? "" : NULL);
+	return tool_run_and_wait(cli, argv);
 }
 
 /* ---- Generating the cluster key ---- */

@@ -7,7 +7,8 @@
  * With `holdfast node add`, the machine becomes an additional node, and waits until the cluster
  * applies the configuration that includes it (J3).
  *
- * All nodes validate a changed configuration before the machine receives the cluster key.
+ * All nodes validate a changed configuration before the machine receives the cluster key. A witness
+ * receives only a ticket with a key of its own (docs/design/witness.md).
  */
 #include "cli/setup/internal.h"
 
@@ -36,6 +37,10 @@ struct new_node {
 	/* The node to replace, or NULL. */
 	const char *name;
 	bool is_addition;
+	/* The administrator expects a witness, so no machine may be given the cluster key. */
+	bool needs_witness;
+	/* The witness `name` becomes a full node again, as version 0.10.0 requires. */
+	bool with_cluster_key;
 	struct config *config;
 	json_t *files;
 	struct machine self, machine;
@@ -45,6 +50,7 @@ struct new_node {
 	struct witness_link links[LINKS_MAX];
 	/* The change of the configuration. Its `text` is NULL if none is needed. */
 	struct transaction txn;
+	char *next_config; /* owns that text */
 	char errmsg[SETUP_ERRMSG_SIZE];
 };
 
@@ -87,6 +93,11 @@ static int load_secret_files(struct new_node *s)
 	return r;
 }
 
+static const struct node_config *get_replaced_node(const struct new_node *s)
+{
+	return &s->config->nodes[config_find_node(s->config, s->name)];
+}
+
 static int load_cluster_config(struct new_node *s)
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
@@ -109,6 +120,11 @@ static int load_cluster_config(struct new_node *s)
 			s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 			"%s is this machine. Run this command on one of the remaining nodes",
 			s->name);
+	s->needs_witness = get_replaced_node(s)->witness && !s->with_cluster_key;
+	if (s->with_cluster_key && !get_replaced_node(s)->witness)
+		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				  "--with-cluster-key applies only to a witness, and %s is none",
+				  s->name);
 	return 0;
 }
 
@@ -149,6 +165,14 @@ static int check_node_state(struct new_node *s, const json_t *node)
 	if (field_equals(node, "state", "unreachable") || field_equals(node, "state", "unknown") ||
 	    field_equals(node, "state", "left"))
 		return 0;
+	if (get_replaced_node(s)->keyless)
+		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EBUSY,
+				  "%s is still voting. Run there: holdfast-witness remove %s", name,
+				  s->config->cluster_name);
+	if (get_replaced_node(s)->witness)
+		return set_errmsg(
+			s->errmsg, SETUP_ERRMSG_SIZE, -EBUSY,
+			"%s is still running. Run there: systemctl disable --now holdfast", name);
 	return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EBUSY,
 			  "%s is still running. Power it off first: holdfast node shutdown %s",
 			  name, name);
@@ -202,19 +226,30 @@ static const char *find_link_address(struct new_node *s, uint8_t k)
 	return NULL;
 }
 
-/* Prints the new machine's entry for the configuration's node list. */
-static int print_new_node_entry(struct new_node *s, FILE *out)
+/* Prints a node's entry for the node list. A witness with its own key gets a new one. */
+static int print_node_entry(struct new_node *s, const struct node_config *node, FILE *out)
 {
-	confwrite_print(out, "{ name = \"%s\"; links = [", s->machine.name);
-	for (uint8_t k = 0; k < s->config->n_links; k++) {
-		const char *address =
-			s->is_measured ? s->links[k].address : find_link_address(s, k);
+	char address[INET6_ADDRSTRLEN], key[WITNESS_KEY_TEXT_SIZE];
 
-		if (!address)
-			return -ENOENT;
-		confwrite_print(out, k ? ", \"%s\"" : " \"%s\"", address);
+	confwrite_print(out, "{ name = \"%s\"; links = [", node->name);
+	for (uint8_t k = 0; k < s->config->n_links; k++)
+		confwrite_print(out, k ? ", \"%s\"" : " \"%s\"",
+				address_format(&node->link[k], address));
+	(void)fputs(" ];", out);
+	if (node->votes != 1)
+		confwrite_print(out, " votes = %u;", node->votes);
+	if (node->witness)
+		(void)fputs(" witness = true;", out);
+	if (node->keyless) {
+		int r = witness_generate_key(key, s->errmsg);
+
+		if (r < 0)
+			return r;
+		confwrite_print(out, " witness_key = \"%s\";", key);
+		if (node->witness_port != CONFIG_WITNESS_PORT)
+			confwrite_print(out, " witness_port = %u;", node->witness_port);
 	}
-	(void)fputs(s->machine.witness ? " ]; witness = true; }" : " ]; }", out);
+	(void)fputs(" }", out);
 	return 0;
 }
 
@@ -239,9 +274,9 @@ static int set_next_config(struct new_node *s, const char *next)
 	(void)config_free(config);
 	if (r < 0)
 		return r;
-	if (json_object_set_new(s->files, SETUP_CONFIG, json_string(next)) < 0)
+	s->txn.text = s->next_config = strdup(next);
+	if (!s->next_config)
 		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -ENOMEM, "out of memory");
-	s->txn.text = field_get_string(s->files, SETUP_CONFIG);
 	return 0;
 }
 
@@ -253,22 +288,41 @@ static int reject_taken_name(struct new_node *s)
 			  s->machine.name);
 }
 
-static int add_node_to_config(struct new_node *s)
+/* Makes the next configuration from `text`, in which the entry of `node` is added or rewritten. */
+static int set_node_entry(struct new_node *s, const char *text, const struct node_config *node)
 {
 	_cleanup_free_ char *next = NULL, *entry = NULL;
 	size_t size;
 	FILE *out = open_memstream(&entry, &size);
-	int r = out ? print_new_node_entry(s, out) : 0;
+	int r = out ? print_node_entry(s, node, out) : 0;
 
 	if (!out || fclose(out) != 0)
 		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -ENOMEM, "out of memory");
 	if (r < 0)
 		return r;
+	next = config_text_add_node(text, node->name, entry);
+	return set_next_config(s, next);
+}
+
+static int add_node_to_config(struct new_node *s)
+{
+	struct node_config node = {.votes = 1,
+				   .witness = s->machine.witness,
+				   .keyless = s->machine.witness,
+				   .witness_port = CONFIG_WITNESS_PORT};
+
+	memcpy(node.name, s->machine.name, sizeof node.name);
+	for (uint8_t k = 0; k < s->config->n_links; k++) {
+		const char *address =
+			s->is_measured ? s->links[k].address : find_link_address(s, k);
+
+		/* A witness need not have every link. */
+		if (!address || (*address && address_parse(address, &node.link[k]) < 0))
+			return -ENOENT;
+	}
 	if (config_find_node(s->config, s->machine.name) >= 0)
 		return reject_taken_name(s);
-	next = config_text_add_node(field_get_string(s->files, SETUP_CONFIG), s->machine.name,
-				    entry);
-	return set_next_config(s, next);
+	return set_node_entry(s, field_get_string(s->files, SETUP_CONFIG), &node);
 }
 
 /* DRBD and the databases identify their peers by name and address, outside the configuration. */
@@ -286,6 +340,8 @@ static int replace_node_in_config(struct new_node *s)
 	int n = config_find_node(s->config, s->name);
 	struct node_config node = s->config->nodes[n];
 	bool differs = strcmp(s->machine.name, s->name) != 0;
+	/* The old machine has the old witness key, so every replacement changes that key. */
+	bool changes_key = node.keyless || s->machine.witness;
 	_cleanup_free_ char *next = NULL;
 	char old[INET6_ADDRSTRLEN];
 
@@ -302,7 +358,7 @@ static int replace_node_in_config(struct new_node *s)
 			return -ENOENT;
 		differs = true;
 	}
-	if (!differs)
+	if (!differs && !changes_key)
 		return 0;
 	if (node_has_replicas(s->config, n))
 		return set_errmsg(
@@ -311,20 +367,28 @@ static int replace_node_in_config(struct new_node *s)
 			"its name: hostnamectl set-hostname %s",
 			s->name, s->name);
 	/* No model or test covers an old machine that returns and claims the disk's vote. */
+	if (*s->config->quorum_disk.id && s->machine.witness)
+		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				  "with a quorum disk, the witness must be a full node. Use: "
+				  "holdfast node replace %s --with-cluster-key",
+				  s->name);
 	if (*s->config->quorum_disk.id)
 		return set_errmsg(
 			s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 			"%s has a slot on the quorum disk, so the new machine needs its addresses "
 			"and its name: hostnamectl set-hostname %s",
 			s->name, s->name);
-	if (node.n_fence_levels)
+	if (node.n_fence_levels && !changes_key)
 		log_warning(
 			"%s inherits the fence devices of %s. They must switch the new machine. "
 			"To check: holdfast fence test %s",
 			node.name, s->name, node.name);
 	next = config_text_replace_node(field_get_string(s->files, SETUP_CONFIG),
 					&s->config->nodes[n], &node);
-	return set_next_config(s, next);
+	if (!next || !changes_key)
+		return set_next_config(s, next);
+	node.keyless = s->machine.witness;
+	return set_node_entry(s, next, &node);
 }
 
 /* A witness needs only a route to each node, so its links are found by measurement. */
@@ -342,6 +406,38 @@ static int measure_witness(struct new_node *s)
 	return s->is_measured ? witness_find_links(&survey, s->links, s->errmsg) : 0;
 }
 
+/* The machine states its own role, so an untrusted one could otherwise ask for the cluster key. */
+static int check_role(struct new_node *s)
+{
+	if (s->needs_witness && !s->machine.witness)
+		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				  "%s is expected to be a witness. Run 'holdfast join' there with "
+				  "--witness",
+				  s->machine.name);
+	if (!s->is_addition && !s->needs_witness && s->machine.witness)
+		return set_errmsg(
+			s->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+			"the replacement of %s needs the cluster key. Run 'holdfast join' "
+			"on %s without --witness",
+			s->name, s->machine.name);
+	return 0;
+}
+
+static struct new_witness describe_witness(const struct new_node *s)
+{
+	return (struct new_witness){.name = s->machine.name,
+				    .client = s->client,
+				    .config_text = s->txn.text,
+				    .local_name = s->self.name};
+}
+
+static int test_witness(struct new_node *s)
+{
+	const struct new_witness witness = describe_witness(s);
+
+	return witness_test_service(&witness, s->errmsg);
+}
+
 static int validate_new_machine(struct new_node *s, const struct join_connection *joiner)
 {
 	json_t *parameters =
@@ -349,10 +445,14 @@ static int validate_new_machine(struct new_node *s, const struct join_connection
 	int r = join_fetch_machine_info(joiner, parameters, &s->self, &s->machine, s->errmsg);
 
 	if (r >= 0)
+		r = check_role(s);
+	if (r >= 0)
 		r = measure_witness(s);
-	if (r < 0)
-		return r;
-	return s->is_addition ? add_node_to_config(s) : replace_node_in_config(s);
+	if (r >= 0)
+		r = s->is_addition ? add_node_to_config(s) : replace_node_in_config(s);
+	if (r >= 0 && s->machine.witness)
+		r = test_witness(s);
+	return r;
 }
 
 /*
@@ -361,12 +461,16 @@ static int validate_new_machine(struct new_node *s, const struct join_connection
  */
 static int wait_for_new_machine(struct new_node *s)
 {
+	const struct invitation invitation = {.target = s->needs_witness ? "the witness"
+									 : "the new machine",
+					      .address = s->self.address[0].text,
+					      .port = SETUP_PORT_RUNNING,
+					      .witness = s->needs_witness};
 	struct join_connection joiner = {0};
 	int r;
 
 	while (!s->client) {
-		r = join_invite_machine("the new machine", s->self.address[0].text,
-					SETUP_PORT_RUNNING, &joiner, s->errmsg);
+		r = join_invite_machine(&invitation, &joiner, s->errmsg);
 		if (r < 0)
 			return r;
 		s->client = joiner.client;
@@ -375,6 +479,8 @@ static int wait_for_new_machine(struct new_node *s)
 		log_err("%s", s->errmsg);
 		join_reject_machine(s->client, s->errmsg);
 		s->client = varlink_client_free(s->client);
+		free(TAKE_PTR(s->next_config));
+		s->txn.text = NULL;
 	}
 	return 0;
 }
@@ -433,10 +539,36 @@ static int commit_config_change(struct new_node *s)
 			  s->txn.errmsg);
 }
 
+static int hand_over_files(struct new_node *s)
+{
+	int r = load_secret_files(s);
+
+	if (r < 0)
+		return r;
+	if (s->txn.text &&
+	    json_object_set_new(s->files, SETUP_CONFIG, json_string(s->txn.text)) < 0)
+		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -ENOMEM, "out of memory");
+	return call_new_machine(s, SETUP_INTERFACE "Write", json_pack("{s:O}", "files", s->files));
+}
+
+/* Makes the machine vote. A witness does so as soon as it has its ticket. */
+static int start_new_machine(struct new_node *s, bool provisional)
+{
+	if (s->machine.witness) {
+		const struct new_witness witness = describe_witness(s);
+		int r = witness_hand_over_ticket(&witness, s->errmsg);
+
+		if (r < 0)
+			return r;
+	}
+	return call_new_machine(s, SETUP_INTERFACE "Start",
+				json_pack("{s:b}", "provisional", provisional));
+}
+
 /* The daemon starts first, because the cluster has no tie-breaker until it has joined (J4). */
 static int admit_added_node(struct new_node *s)
 {
-	int r = call_new_machine(s, SETUP_INTERFACE "Start", json_pack("{s:b}", "provisional", 1));
+	int r = start_new_machine(s, true);
 
 	if (r >= 0)
 		r = commit_config_change(s);
@@ -451,7 +583,7 @@ static int admit_replacement(struct new_node *s)
 	int r = s->txn.text ? commit_config_change(s) : 0;
 
 	if (r >= 0)
-		r = call_new_machine(s, SETUP_INTERFACE "Start", NULL);
+		r = start_new_machine(s, false);
 	if (r < 0 && s->txn.commit_sent)
 		log_notice("if the cluster now lists %s, finish with: holdfast node replace %s",
 			   s->machine.name, s->machine.name);
@@ -460,16 +592,15 @@ static int admit_replacement(struct new_node *s)
 
 static int hand_over_and_admit(struct new_node *s)
 {
-	int r = load_secret_files(s);
-
 	/* An interruption would leave the new machine without the outcome. */
 	(void)signal(SIGINT, SIG_IGN);
 	(void)signal(SIGHUP, SIG_IGN);
-	if (r >= 0)
-		r = call_new_machine(s, SETUP_INTERFACE "Write",
-				     json_pack("{s:O}", "files", s->files));
-	if (r < 0)
-		return r;
+	if (!s->machine.witness) {
+		int r = hand_over_files(s);
+
+		if (r < 0)
+			return r;
+	}
 	return s->is_addition ? admit_added_node(s) : admit_replacement(s);
 }
 
@@ -506,16 +637,20 @@ static int add_or_replace_node(const struct setup_options *options, bool is_addi
 		return EX_OSERR;
 	s->is_addition = is_addition;
 	s->name = is_addition ? NULL : setup_get_option(options, "node");
+	s->needs_witness = setup_get_option(options, "witness");
+	s->with_cluster_key = setup_get_option(options, "with-cluster-key");
 	s->files = json_object();
 	r = provision_new_machine(s);
 	if (r < 0)
 		log_err("%s", s->errmsg);
 	else
-		(void)printf("the new machine is node %s of the cluster\n", s->machine.name);
+		(void)printf("the new machine is %s %s of the cluster\n",
+			     s->machine.witness ? "the witness" : "node", s->machine.name);
 	config_txn_cleanup(&s->txn);
 	(void)varlink_client_free(s->client);
 	(void)config_free(s->config);
 	json_decref(s->files);
+	free(s->next_config);
 	free(s);
 	return r == -EPERM ? EX_NOPERM : r == -ETIMEDOUT ? 124 : r < 0 ? EXIT_FAILURE : EX_OK;
 }

@@ -209,6 +209,29 @@ static int check_node_name_unique(struct setup_state *setup, const struct machin
 	return 0;
 }
 
+/* Returns the index of the witness among the joined machines, or 0 if there is none. */
+static uint8_t find_witness(const struct cluster_plan *plan)
+{
+	for (uint8_t n = 1; n < plan->n_nodes; n++)
+		if (plan->node[n].witness)
+			return n;
+	return 0;
+}
+
+static int check_witness_is_useful(struct setup_state *setup, const struct machine *machine)
+{
+	if (setup->node_count == 2)
+		return set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+				  "%s cannot be a witness, because the cluster needs two nodes "
+				  "beside it. Use: holdfast setup --nodes 3",
+				  machine->name);
+	if (find_witness(&setup->plan))
+		return set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, -EEXIST,
+				  "the cluster already has a witness. Join %s without --witness",
+				  machine->name);
+	return 0;
+}
+
 static void warn_about_clock_skew(const struct machine *machine)
 {
 	int64_t ahead_us = machine->ahead_us;
@@ -237,10 +260,13 @@ static int admit_joiner(struct setup_state *setup, struct join_connection *joine
 
 	if (r >= 0)
 		r = check_node_name_unique(setup, machine);
+	if (r >= 0 && machine->witness)
+		r = check_witness_is_useful(setup, machine);
 	if (r >= 0) {
 		warn_about_clock_skew(machine);
 		setup->client[setup->plan.n_nodes++] = TAKE_PTR(joiner->client);
-		(void)printf("%s has joined from %s\n", machine->name, machine->remote_address);
+		(void)printf("%s has joined from %s%s\n", machine->name, machine->remote_address,
+			     machine->witness ? " as the witness" : "");
 	} else {
 		join_reject_machine(joiner->client, setup->errmsg);
 		joiner->client = varlink_client_free(joiner->client);
@@ -255,9 +281,11 @@ static int admit_joiner(struct setup_state *setup, struct join_connection *joine
 static int invite_next_node(struct setup_state *setup)
 {
 	struct join_connection joiner = {0};
-	int r = join_invite_machine(
-		setup->node_count == 2 ? "the other node" : "one of the other nodes",
-		get_address_for_join_command(setup)->text, SETUP_PORT, &joiner, setup->errmsg);
+	const struct invitation invitation = {
+		.target = setup->node_count == 2 ? "the other node" : "one of the other nodes",
+		.address = get_address_for_join_command(setup)->text,
+		.port = SETUP_PORT};
+	int r = join_invite_machine(&invitation, &joiner, setup->errmsg);
 
 	if (r >= 0 && admit_joiner(setup, &joiner) < 0)
 		log_err("%s", setup->errmsg);
@@ -350,21 +378,23 @@ static int test_heartbeat_links(struct setup_state *setup, uint8_t node)
 /*
  * Checks the BMC of `node` from another machine, because a node is always fenced by its peers. The
  * BMCs of joined machines are checked locally, with `step`. The local machine's BMC is checked by
- * calling `method` on the first joined machine.
+ * calling `method` on the first joined machine that may learn its password.
  */
 static int run_bmc_check_from_other_node(struct setup_state *setup, uint8_t node, bmc_step_fn *step,
 					 const char *method)
 {
 	struct bmc *bmc = &setup->plan.node[node].bmc;
+	uint8_t peer = find_witness(&setup->plan) == 1 ? 2 : 1;
 	json_t *reply = NULL;
 	int r;
 
 	if (node > 0)
 		return step(bmc, setup->errmsg);
-	r = call_joined_node(setup, 1, method, json_pack("{s:o}", "bmc", bmc_to_json(bmc)), &reply);
+	r = call_joined_node(setup, peer, method, json_pack("{s:o}", "bmc", bmc_to_json(bmc)),
+			     &reply);
 	if (r >= 0 && bmc_from_json(json_object_get(reply, "bmc"), bmc) < 0)
 		r = set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, -EBADMSG, "invalid reply from %s",
-			       setup->plan.node[1].name);
+			       setup->plan.node[peer].name);
 	json_decref(reply);
 	return r;
 }
@@ -398,9 +428,11 @@ static int test_links_and_bmcs(struct setup_state *setup)
 	if (plan->skipped[0])
 		(void)printf("%s\n", plan->skipped);
 	for (uint8_t n = 1; n < plan->n_nodes && r >= 0; n++)
-		r = test_heartbeat_links(setup, n);
+		if (!plan->node[n].witness)
+			r = test_heartbeat_links(setup, n);
 	for (uint8_t n = 0; plan->fence && n < plan->n_nodes && r >= 0; n++)
-		r = test_node_bmc(setup, n);
+		if (!plan->node[n].witness)
+			r = test_node_bmc(setup, n);
 	return r;
 }
 
@@ -451,10 +483,27 @@ static void add_bmc_password_files(const struct cluster_plan *plan, json_t *file
 	char name[32], line[SETUP_ANSWER_SIZE + 1];
 
 	for (uint8_t n = 0; plan->fence && n < plan->n_nodes; n++) {
+		if (plan->node[n].witness)
+			continue;
 		(void)snprintf(name, sizeof name, "bmc%u.secret", n + 1U);
 		(void)snprintf(line, sizeof line, "%s\n", plan->node[n].bmc.password);
 		(void)json_object_set_new(files, name, json_string(line));
 	}
+}
+
+static int test_and_admit_witness(struct setup_state *setup, const json_t *files)
+{
+	uint8_t n = find_witness(&setup->plan);
+	const struct new_witness witness = {
+		.name = setup->plan.node[n].name,
+		.client = setup->client[n],
+		.config_text = json_string_value(json_object_get(files, SETUP_CONFIG)),
+		.local_name = setup->plan.node[0].name};
+	int r = witness_test_service(&witness, setup->errmsg);
+
+	if (r < 0)
+		return r;
+	return witness_hand_over_ticket(&witness, setup->errmsg);
 }
 
 /*
@@ -468,9 +517,15 @@ static int write_files_on_all_nodes(struct setup_state *setup)
 	int r = generate_cluster_key(files, setup->errmsg);
 
 	if (r >= 0)
+		r = witness_generate_key(setup->plan.witness_key, setup->errmsg);
+	if (r >= 0)
 		r = generate_config_file(&setup->plan, files, setup->errmsg);
+	if (r >= 0 && find_witness(&setup->plan))
+		r = test_and_admit_witness(setup, files);
 	add_bmc_password_files(&setup->plan, files);
 	for (uint8_t n = 1; n < setup->plan.n_nodes && r >= 0; n++) {
+		if (setup->plan.node[n].witness)
+			continue;
 		r = call_joined_node(setup, n, SETUP_INTERFACE "Write",
 				     json_pack("{s:O}", "files", files), &reply);
 		json_decref(reply);
@@ -493,16 +548,21 @@ static int start_all_nodes(struct setup_state *setup)
 	(void)printf("wrote the cluster key and the configuration on all nodes\n");
 	for (uint8_t n = 1; n < setup->plan.n_nodes; n++) {
 		json_t *reply = NULL;
+		int started = call_joined_node(setup, n, SETUP_INTERFACE "Start", NULL, &reply);
 
-		if (call_joined_node(setup, n, SETUP_INTERFACE "Start", NULL, &reply) < 0) {
-			r = -EIO;
+		json_decref(reply);
+		if (started >= 0)
+			continue;
+		r = -EIO;
+		if (setup->plan.node[n].witness)
+			log_err("%s. To let it join again: holdfast node replace %s", setup->errmsg,
+				setup->plan.node[n].name);
+		else
 			log_err("%s. If " SETUP_DIRECTORY "/" SETUP_CONFIG
 				" is missing on that node, copy it and " SETUP_DIRECTORY
 				"/" SETUP_KEY " from this "
 				"machine. Then run on that node: systemctl enable --now holdfast",
 				setup->errmsg);
-		}
-		json_decref(reply);
 	}
 	setup->errmsg[0] = '\0';
 	return install_start_service(setup->errmsg) < 0 ? -EIO : r;

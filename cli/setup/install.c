@@ -16,6 +16,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 
 #define PROGRAM_US	 (90 * USEC_PER_SEC)
@@ -129,11 +130,12 @@ int install_files(const json_t *files, char errmsg[SETUP_ERRMSG_SIZE])
 
 /*
  * Runs a command and returns its exit status or -errno. Stores the first line of its output in
- * `captured`.
+ * `captured`. `input` is a descriptor for its standard input, or 0.
  */
-static int run_system_command(char *const argv[], char captured[SETUP_ERRMSG_SIZE])
+static int run_system_command(char *const argv[], int input, char captured[SETUP_ERRMSG_SIZE])
 {
-	struct proc_program program = {.name = argv[0], .argv = argv, .timeout_us = PROGRAM_US};
+	struct proc_program program = {
+		.name = argv[0], .argv = argv, .input = input, .timeout_us = PROGRAM_US};
 	struct proc_output output = {.data = captured, .size = SETUP_ERRMSG_SIZE / 2};
 	int r = proc_run_command(&program, &output);
 
@@ -142,23 +144,33 @@ static int run_system_command(char *const argv[], char captured[SETUP_ERRMSG_SIZ
 	return r;
 }
 
-#define RUN(said, ...) run_system_command((char *[]){__VA_ARGS__, NULL}, said)
+#define RUN(said, ...) run_system_command((char *[]){__VA_ARGS__, NULL}, 0, said)
 
-static bool add_firewall_service(char *zone_option, char captured[SETUP_ERRMSG_SIZE])
+/* ---- firewalld ---- */
+
+static char *get_firewall_service(const struct machine *machine)
 {
-	return RUN(captured, "firewall-cmd", "--permanent", zone_option,
-		   "--add-service=holdfast") == 0;
+	return machine->witness ? (char *)"holdfast-witness" : (char *)"holdfast";
+}
+
+static bool add_firewall_service(char *zone_option, char *service, char captured[SETUP_ERRMSG_SIZE])
+{
+	char option[48];
+
+	(void)snprintf(option, sizeof option, "--add-service=%s", service);
+	return RUN(captured, "firewall-cmd", "--permanent", zone_option, option) == 0;
 }
 
 /* Returns whether the zone was changed. */
-static bool open_firewall_zone(const struct setup_options *options, const char *zone,
+static bool open_firewall_zone(const struct setup_options *options, char *service, const char *zone,
 			       const char *interface)
 {
-	char captured[SETUP_ERRMSG_SIZE] = "", line[SETUP_ANSWER_SIZE] = "", option[64],
+	char captured[SETUP_ERRMSG_SIZE] = "", line[SETUP_ANSWER_SIZE] = "", option[64], query[48],
 	     prompt[160];
 
 	(void)snprintf(option, sizeof option, "--zone=%.50s", zone);
-	if (RUN(captured, "firewall-cmd", "--quiet", option, "--query-service=holdfast") == 0)
+	(void)snprintf(query, sizeof query, "--query-service=%s", service);
+	if (RUN(captured, "firewall-cmd", "--quiet", option, query) == 0)
 		return false;
 	(void)snprintf(prompt, sizeof prompt,
 		       "Open the cluster ports in the firewalld zone %.50s (%.15s)? [Y/n]", zone,
@@ -167,16 +179,15 @@ static bool open_firewall_zone(const struct setup_options *options, const char *
 	    (line[0] == 'n' || line[0] == 'N'))
 		return false;
 	/* Without a reload, firewalld needs some seconds to notice a newly installed service. */
-	if (add_firewall_service(option, captured) ||
+	if (add_firewall_service(option, service, captured) ||
 	    (RUN(captured, "firewall-cmd", "--reload") == 0 &&
-	     add_firewall_service(option, captured))) {
-		(void)printf("enabled the firewalld service holdfast in the zone %s\n", zone);
+	     add_firewall_service(option, service, captured))) {
+		(void)printf("enabled the firewalld service %s in the zone %s\n", service, zone);
 		return true;
 	}
-	log_warning(
-		"cannot enable the firewalld service holdfast in the zone %s: %s. Open UDP port "
-		"%d and TCP port %d manually",
-		zone, captured, SETUP_HEARTBEAT_PORT, SETUP_PORT);
+	log_warning("cannot enable the firewalld service %s in the zone %s: %s. Open its ports "
+		    "manually. To list them: firewall-cmd --info-service=%s",
+		    service, zone, captured, service);
 	return false;
 }
 
@@ -197,11 +208,14 @@ void install_firewall_service(const struct setup_options *options, const struct 
 		    json_object_get(asked, zone))
 			continue;
 		(void)json_object_set_new(asked, zone, json_true());
-		changed |= open_firewall_zone(options, zone, interface);
+		changed |=
+			open_firewall_zone(options, get_firewall_service(machine), zone, interface);
 	}
 	if (changed && RUN(zone, "firewall-cmd", "--reload") != 0)
 		log_warning("cannot reload firewalld: %s", zone);
 }
+
+/* ---- holdfastd ---- */
 
 int install_start_service(char errmsg[SETUP_ERRMSG_SIZE])
 {
@@ -227,4 +241,67 @@ void install_stop_service(void)
 	if (access("/run/systemd/system", F_OK) == 0 &&
 	    RUN(captured, "systemctl", "disable", "--quiet", "--now", "holdfast") != 0)
 		log_warning("cannot stop holdfastd: %s", captured);
+}
+
+/* ---- holdfast-witness ---- */
+
+static int start_witness_service(char errmsg[SETUP_ERRMSG_SIZE])
+{
+	char captured[SETUP_ERRMSG_SIZE] = "";
+
+	/* Without systemd, the administrator has to run the service. */
+	if (access("/run/systemd/system", F_OK) < 0 ||
+	    RUN(captured, "systemctl", "enable", "--quiet", "--now", "holdfast-witness") == 0)
+		return 0;
+	return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EIO,
+			  "holdfast-witness did not start: %.300s. For the reason: journalctl -u "
+			  "holdfast-witness",
+			  *captured ? captured : "systemctl failed");
+}
+
+/* The ticket has a key, so it must not be an argument, which every user could read. */
+static int run_witness_add(const char *ticket, char captured[SETUP_ERRMSG_SIZE])
+{
+	char *const argv[] = {(char *)"holdfast-witness", (char *)"add", (char *)"--json", NULL};
+	_cleanup_close_ int input = memfd_create("ticket", MFD_CLOEXEC);
+
+	if (input < 0 || pwrite(input, ticket, strlen(ticket), 0) < 0)
+		return -errno;
+	return run_system_command(argv, input, captured);
+}
+
+int install_add_ticket(const char *ticket, char ret_id[WITNESS_ID_TEXT_SIZE],
+		       char errmsg[SETUP_ERRMSG_SIZE])
+{
+	char captured[SETUP_ERRMSG_SIZE] = "";
+	json_auto_t *result = NULL;
+	int r, is_new, running;
+	const char *id;
+
+	*ret_id = '\0';
+	r = start_witness_service(errmsg);
+	if (r < 0)
+		return r;
+	r = run_witness_add(ticket, captured);
+	if (r == 0)
+		result = json_loads(captured, 0, NULL);
+	if (json_unpack(result, "{s:s, s:b, s:b}", "id", &id, "changed", &is_new, "running",
+			&running) < 0)
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EIO,
+				  "holdfast-witness did not accept the cluster: %.300s",
+				  r < 0 ? strerror(-r) : captured);
+	if (is_new)
+		(void)snprintf(ret_id, WITNESS_ID_TEXT_SIZE, "%s", id);
+	if (!running)
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -ESRCH,
+				  "holdfast-witness is not running. Start it, and join again");
+	return 0;
+}
+
+void install_remove_ticket(const char *id)
+{
+	char captured[SETUP_ERRMSG_SIZE] = "";
+
+	if (RUN(captured, "holdfast-witness", "remove", "--", (char *)id) != 0)
+		log_warning("%s. To repeat this: holdfast-witness remove %s", captured, id);
 }

@@ -24,11 +24,13 @@
 /* TCP port for joining. It is the TLS proxy's port, which firewalls must allow anyway. */
 #define SETUP_PORT 7411
 /* TCP port for joining a running cluster, whose proxy already occupies SETUP_PORT. */
-#define SETUP_PORT_RUNNING   7413
-#define SETUP_HEARTBEAT_PORT 7410 /* UDP port for heartbeats. */
-#define SETUP_CODE_US	     (600 * USEC_PER_SEC)
-#define SETUP_ERRMSG_SIZE    640 /* Size of an error message buffer. */
-#define SETUP_ANSWER_SIZE    256
+#define SETUP_PORT_RUNNING    7413
+#define SETUP_HEARTBEAT_PORT  7410 /* UDP port for heartbeats. */
+#define SETUP_CODE_US	      (600 * USEC_PER_SEC)
+#define SETUP_ERRMSG_SIZE     640 /* Size of an error message buffer. */
+#define SETUP_ANSWER_SIZE     256
+#define WITNESS_KEY_TEXT_SIZE 65 /* 64 hexadecimal digits and the NUL */
+#define WITNESS_ID_TEXT_SIZE  64 /* for the id under which holdfast-witness knows a cluster */
 
 /* ---- The join code that the user types (no I/O) ---- */
 
@@ -106,7 +108,7 @@ struct bmc {
 
 struct machine {
 	char name[NAME_SIZE];
-	bool witness; /* The machine will vote, but run no groups. */
+	bool witness; /* The machine will only vote, and gets a ticket instead of the files. */
 	uint8_t n_addresses;
 	struct machine_address address[ADDRESSES_MAX];
 	struct bmc bmc;
@@ -190,7 +192,8 @@ struct cluster_plan {
 		 * all such networks are used.
 		 */
 		[SETUP_ANSWER_SIZE];
-	struct machine node[NODES_MAX]; /* node[0] is the local machine. */
+	char witness_key[WITNESS_KEY_TEXT_SIZE]; /* used only if a node is a witness */
+	struct machine node[NODES_MAX];		 /* node[0] is the local machine. */
 };
 /*
  * Chooses the heartbeat links from the networks that all nodes share, such that each link has its
@@ -255,6 +258,25 @@ _must_check_ int witness_check_timing(const struct config *config,
 				      const struct witness_link links[LINKS_MAX], const char *name,
 				      char errmsg[SETUP_ERRMSG_SIZE]);
 
+/* ---- witness_ticket.c: what a witness gets instead of the files ---- */
+
+struct new_witness {
+	const char *name;
+	struct varlink_client *client; /* the connection to its machine */
+	const char *config_text;       /* the configuration that includes the witness */
+	const char *local_name;	       /* this machine's node in that configuration */
+};
+
+/* These return 0, or -errno with a message. */
+_must_check_ int witness_generate_key(char ret[WITNESS_KEY_TEXT_SIZE],
+				      char errmsg[SETUP_ERRMSG_SIZE]);
+/* Checks that the witness's service answers heartbeats from this machine on at least one link. */
+_must_check_ int witness_test_service(const struct new_witness *witness,
+				      char errmsg[SETUP_ERRMSG_SIZE]);
+/* The witness votes from this call on. It drops the ticket again unless Start follows. */
+_must_check_ int witness_hand_over_ticket(const struct new_witness *witness,
+					  char errmsg[SETUP_ERRMSG_SIZE]);
+
 /* ---- TLS in an unprivileged process ---- */
 
 int tunnel_main(void);
@@ -274,8 +296,15 @@ struct join_connection {
 	char remote_address[INET6_ADDRSTRLEN], local_address[INET6_ADDRSTRLEN];
 };
 
-/* Prints the join command to be run on `target`, and waits for that machine. */
-_must_check_ int join_invite_machine(const char *target, const char *address, uint16_t port,
+struct invitation {
+	const char *target; /* describes the machine to the administrator */
+	const char *address;
+	uint16_t port;
+	bool witness; /* The command has the option --witness. */
+};
+
+/* Prints the join command to be run on the invited machine, and waits for that machine. */
+_must_check_ int join_invite_machine(const struct invitation *invitation,
 				     struct join_connection *ret, char errmsg[SETUP_ERRMSG_SIZE]);
 _must_check_ int join_call_machine(struct varlink_client *client, const char *method,
 				   json_t *parameters, json_t **ret);
@@ -313,6 +342,13 @@ void install_firewall_service(const struct setup_options *options, const struct 
 _must_check_ int install_start_service(char errmsg[SETUP_ERRMSG_SIZE]);
 /* Stops and disables holdfastd. */
 void install_stop_service(void);
+/*
+ * Enables and starts holdfast-witness, and makes it serve the cluster of `ticket`. Returns 0 and the
+ * cluster's id, or -errno with a message. The id is empty if the witness had that ticket before.
+ */
+_must_check_ int install_add_ticket(const char *ticket, char ret_id[WITNESS_ID_TEXT_SIZE],
+				    char errmsg[SETUP_ERRMSG_SIZE]);
+void install_remove_ticket(const char *id);
 
 /* ---- The commands; each returns the exit code ---- */
 
@@ -321,5 +357,6 @@ int setup_main(const struct setup_options *options);
 int join_main(const struct setup_options *options);
 int node_replace_main(const struct setup_options *options);
 int node_add_main(const struct setup_options *options);
+int witness_ticket_main(const struct setup_options *options);
 
 #endif

@@ -2,6 +2,7 @@
 /*
  * `holdfast join` connects to the machine that runs `holdfast setup` (the "first machine") and
  * serves its requests: describe this machine, test the links, write the files, start the daemon.
+ * A witness takes a ticket for holdfast-witness instead of the files.
  */
 #include "lib/proxy/proxy.h"
 #include "cli/setup/internal.h"
@@ -32,6 +33,8 @@ struct joiner {
 	pid_t tunnel; /* PID of the tunnel process, or 0. */
 	struct machine self;
 	json_t *files; /* Installed files, removed again if setup is aborted. */
+	/* On a witness: the id of the added cluster, which is removed again likewise; or "". */
+	char ticket_id[WITNESS_ID_TEXT_SIZE];
 	bool started, refused;
 	bool awaits_commit; /* The daemon was started before the cluster has accepted this node. */
 	char errmsg[SETUP_ERRMSG_SIZE];
@@ -46,7 +49,7 @@ static json_t *handle_describe_machine(struct joiner *joiner, const json_t *para
 	const char *cluster = json_string_value(json_object_get(parameters, "cluster"));
 
 	(void)printf("joining the cluster %.31s\n", cluster ? cluster : "?");
-	if (json_is_true(json_object_get(parameters, "fence")) &&
+	if (json_is_true(json_object_get(parameters, "fence")) && !joiner->self.witness &&
 	    bmc_prompt_settings(joiner->options, &joiner->self.bmc, joiner->errmsg) < 0)
 		return NULL;
 	return json_pack("{s:s, s:I, s:o}", "version", HOLDFAST_VERSION, "now_us",
@@ -126,15 +129,39 @@ static json_t *handle_write_files(struct joiner *joiner, const json_t *parameter
 	return json_object();
 }
 
+static void remove_added_ticket(struct joiner *joiner)
+{
+	if (*joiner->ticket_id)
+		install_remove_ticket(joiner->ticket_id);
+	*joiner->ticket_id = '\0';
+}
+
+static json_t *handle_add_ticket(struct joiner *joiner, const json_t *parameters)
+{
+	const char *ticket = json_string_value(json_object_get(parameters, "ticket"));
+
+	/* One join adds at most one cluster. */
+	remove_added_ticket(joiner);
+	if (install_add_ticket(ticket ? ticket : "", joiner->ticket_id, joiner->errmsg) < 0)
+		return NULL;
+	return json_object();
+}
+
+static json_t *handle_remove_ticket(struct joiner *joiner, const json_t *)
+{
+	remove_added_ticket(joiner);
+	return json_object();
+}
+
 /*
- * Starts holdfastd. From this point on the installed files are kept, even if the start fails,
+ * Starts holdfastd, except on a witness. From this point on the installed files are kept, even if the start fails,
  * unless the start is provisional and a rejection follows.
  */
 static json_t *handle_start_service(struct joiner *joiner, const json_t *parameters)
 {
 	joiner->started = true;
 	joiner->awaits_commit = json_is_true(json_object_get(parameters, "provisional"));
-	if (install_start_service(joiner->errmsg) < 0)
+	if (!joiner->self.witness && install_start_service(joiner->errmsg) < 0)
 		return NULL;
 	if (joiner->awaits_commit)
 		(void)printf("waiting for the other nodes to accept %s\n", joiner->self.name);
@@ -157,19 +184,23 @@ static json_t *handle_rejection(struct joiner *joiner, const json_t *parameters)
 	return json_object();
 }
 
+/* A witness serves other clusters too, so the first machine must not be able to install files. */
 static const struct {
 	const char *name;
 	joiner_method_fn *method;
+	bool on_node, on_witness;
 } methods[] = {
-	{SETUP_INTERFACE "Describe", handle_describe_machine},
-	{SETUP_INTERFACE "Probe", handle_probe_links},
-	{SETUP_INTERFACE "TestBmc", handle_test_bmc},
-	{SETUP_INTERFACE "Write", handle_write_files},
-	{SETUP_INTERFACE "Start", handle_start_service},
-	{SETUP_INTERFACE "Accept", handle_acceptance},
-	{SETUP_INTERFACE "Refuse", handle_rejection},
-	{SETUP_INTERFACE "DetectBmc", handle_detect_bmc},
-	{SETUP_INTERFACE "MeasurePath", handle_measure_path},
+	{SETUP_INTERFACE "Describe", handle_describe_machine, true, true},
+	{SETUP_INTERFACE "Probe", handle_probe_links, true, false},
+	{SETUP_INTERFACE "DetectBmc", handle_detect_bmc, true, false},
+	{SETUP_INTERFACE "TestBmc", handle_test_bmc, true, false},
+	{SETUP_INTERFACE "MeasurePath", handle_measure_path, true, true},
+	{SETUP_INTERFACE "Write", handle_write_files, true, false},
+	{SETUP_INTERFACE "AddTicket", handle_add_ticket, false, true},
+	{SETUP_INTERFACE "RemoveTicket", handle_remove_ticket, false, true},
+	{SETUP_INTERFACE "Start", handle_start_service, true, true},
+	{SETUP_INTERFACE "Accept", handle_acceptance, true, true},
+	{SETUP_INTERFACE "Refuse", handle_rejection, true, true},
 };
 
 /* ---- Request loop ---- */
@@ -181,7 +212,8 @@ static json_t *dispatch_setup_request(struct joiner *joiner, const json_t *reque
 
 	joiner->errmsg[0] = '\0';
 	for (size_t i = 0; name && i < sizeof methods / sizeof *methods; i++)
-		if (strcmp(name, methods[i].name) == 0)
+		if (strcmp(name, methods[i].name) == 0 &&
+		    (joiner->self.witness ? methods[i].on_witness : methods[i].on_node))
 			parameters =
 				methods[i].method(joiner, json_object_get(request, "parameters"));
 	if (parameters)
@@ -308,14 +340,29 @@ static void close_tunnel(struct joiner *joiner)
 		;
 }
 
+static void report_unknown_outcome(const struct joiner *joiner)
+{
+	if (joiner->self.witness)
+		log_err("it is unknown whether %s was accepted. If 'holdfast node list' on another "
+			"node does not show it, run here: holdfast-witness remove %s",
+			joiner->self.name, joiner->ticket_id);
+	else
+		log_err("it is unknown whether %s was accepted. If 'holdfast node list' on another "
+			"node does not show it, run here: systemctl disable --now holdfast, and "
+			"remove the files in " SETUP_DIRECTORY,
+			joiner->self.name);
+}
+
 static int join_cluster(struct joiner *joiner)
 {
 	const char *address = setup_get_option(joiner->options, "address");
-	int r = machine_inspect_local(true, &joiner->self, joiner->errmsg);
+	bool witness = setup_get_option(joiner->options, "witness");
+	/* A node of one cluster may be the witness of others. */
+	int r = machine_inspect_local(!witness, &joiner->self, joiner->errmsg);
 
 	if (r < 0)
 		return r;
-	joiner->self.witness = setup_get_option(joiner->options, "witness");
+	joiner->self.witness = witness;
 	r = connect_to_first_machine(joiner, address ? address : "");
 	if (r < 0)
 		return r;
@@ -324,15 +371,13 @@ static int join_cluster(struct joiner *joiner)
 	r = serve_setup_requests(joiner);
 	/* The cluster may already count on this node's vote, so the daemon keeps running. */
 	if (joiner->awaits_commit && !joiner->refused) {
-		log_err("it is unknown whether %s was accepted. If 'holdfast node list' "
-			"on another node does not show it, run here: systemctl disable --now "
-			"holdfast, and remove the files in " SETUP_DIRECTORY,
-			joiner->self.name);
+		report_unknown_outcome(joiner);
 		return -ECONNRESET;
 	}
 	if (joiner->started && !joiner->refused)
 		return joiner->errmsg[0] ? -EIO : 0;
-	if (joiner->started)
+	remove_added_ticket(joiner);
+	if (joiner->started && !witness)
 		install_stop_service();
 	if (joiner->files)
 		install_undo_files(joiner->files);
@@ -357,7 +402,8 @@ int join_main(const struct setup_options *options)
 	if (r < 0 && joiner->errmsg[0] && !joiner->started)
 		log_err("%s", joiner->errmsg);
 	if (r >= 0)
-		(void)printf("%s is a node of the cluster\n", joiner->self.name);
+		(void)printf("%s is %s of the cluster\n", joiner->self.name,
+			     joiner->self.witness ? "the witness" : "a node");
 	close_tunnel(joiner);
 	json_decref(joiner->files);
 	explicit_bzero(joiner, sizeof *joiner);

@@ -185,9 +185,11 @@ static int wait_for_joiner(struct join_listener *listener, struct join_connectio
 #define CALL_US	 (30 * USEC_PER_SEC)
 #define START_US (120 * USEC_PER_SEC)
 
-int join_invite_machine(const char *target, const char *address, uint16_t port,
-			struct join_connection *ret, char errmsg[SETUP_ERRMSG_SIZE])
+int join_invite_machine(const struct invitation *invitation, struct join_connection *ret,
+			char errmsg[SETUP_ERRMSG_SIZE])
 {
+	const char *target = invitation->target;
+	uint16_t port = invitation->port;
 	uint8_t key[PROXY_SECRET_BYTES];
 	struct join_listener listener = {.key = key, .listen_fd = -1};
 	char code[CODE_SIZE], suffix[8] = "";
@@ -205,10 +207,11 @@ int join_invite_machine(const char *target, const char *address, uint16_t port,
 		(void)snprintf(suffix, sizeof suffix, "/%u", port);
 	if (r == 0)
 		(void)printf(
-			"\nOn %s, run this as root within 10 minutes:\n\n    holdfast join %s%s\n\n"
+			"\nOn %s, run this as root within 10 minutes:\n\n    holdfast join %s%s%s\n\n"
 			"When prompted, enter this code: %s\n\n"
 			"waiting for %s to connect to TCP port %u\n",
-			target, address, suffix, code, target, port);
+			target, invitation->address, suffix,
+			invitation->witness ? " --witness" : "", code, target, port);
 	explicit_bzero(code, sizeof code);
 	(void)fflush(stdout);
 	if (r == 0)
@@ -235,14 +238,17 @@ int join_format_call_error(const struct varlink_client *client, const char *name
 int join_call_machine(struct varlink_client *client, const char *method, json_t *parameters,
 		      json_t **ret)
 {
+	uint64_t limit_us = CALL_US;
+
 	/*
 	 * The administrator of the other machine may have to answer prompts before Describe
 	 * returns.
 	 */
-	uint64_t limit_us = strcmp(method, SETUP_INTERFACE "Describe") == 0 ? SETUP_CODE_US
-			    : strcmp(method, SETUP_INTERFACE "Start") == 0  ? START_US
-									    : CALL_US;
-
+	if (strcmp(method, SETUP_INTERFACE "Describe") == 0)
+		limit_us = SETUP_CODE_US;
+	else if (strcmp(method, SETUP_INTERFACE "Start") == 0 ||
+		 strcmp(method, SETUP_INTERFACE "AddTicket") == 0)
+		limit_us = START_US;
 	return varlink_client_call(client, method, parameters, limit_us, ret);
 }
 
@@ -264,7 +270,8 @@ static int validate_joiner(const struct machine *machine, const struct machine *
 			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 			"this machine is running the setup. Run 'holdfast join' on another "
 			"machine");
-	if (!version || strcmp(version, HOLDFAST_VERSION) != 0)
+	/* A witness serves clusters of different versions, and rejects a ticket that it cannot read. */
+	if (!machine->witness && (!version || strcmp(version, HOLDFAST_VERSION) != 0))
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 				  "%s has version %.32s of Holdfast, but %s has " HOLDFAST_VERSION
 				  ". Install the same version on both",

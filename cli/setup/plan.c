@@ -153,6 +153,10 @@ static void print_fence_devices(const struct cluster_plan *plan, FILE *out)
 	for (uint8_t n = 0; n < plan->n_nodes; n++) {
 		const struct bmc *bmc = &plan->node[n].bmc;
 
+		if (plan->node[n].witness)
+			continue;
+		if (n > 0) /* The first machine is never a witness. */
+			(void)fputs(",\n", out);
 		confwrite_print(out,
 				"\t\t{ name = \"bmc%u\"; agent = \"%s\";\n"
 				"\t\t  parameters = { ip = \"%s\"; username = \"%s\";",
@@ -167,9 +171,8 @@ static void print_fence_devices(const struct cluster_plan *plan, FILE *out)
 				" };\n\t\t  secrets = { password = \"" SETUP_DIRECTORY
 				"/bmc%u.secret\"; }; }",
 				n + 1U);
-		(void)fputs(n + 1 < plan->n_nodes ? ",\n" : "\n", out);
 	}
-	(void)fputs("\t);\n};\n", out);
+	(void)fputs("\n\t);\n};\n", out);
 }
 
 static void print_node_entries(const struct cluster_plan *plan, FILE *out)
@@ -182,8 +185,9 @@ static void print_node_entries(const struct cluster_plan *plan, FILE *out)
 					plan_get_link_address(plan, n, k));
 		(void)fputs(" ];", out);
 		if (plan->node[n].witness)
-			(void)fputs(" witness = true;", out);
-		if (plan->fence)
+			confwrite_print(out, " witness = true; witness_key = \"%s\";",
+					plan->witness_key);
+		else if (plan->fence)
 			confwrite_print(out, " fence = ( { devices = \"bmc%u\"; } );", n + 1U);
 		(void)fputs(n + 1 < plan->n_nodes ? " },\n" : " }\n", out);
 	}
