@@ -40,13 +40,13 @@ def read_readme_example():
     blocks = []
     for block in re.findall(r'(?m)(?:^    .*\n)+', section):
         lines = [line.split('# on ') for line in block.splitlines()]
-        blocks.append([(c.strip(), re.findall(r'n\d|client', hosts)) for c, hosts in lines])
+        blocks.append([(c.strip(), re.findall(r'n\d|client|other', hosts)) for c, hosts in lines])
     return blocks
 
 
-def type_commands(c, block):
+def type_commands(c, block, other=None):
     """Runs the commands in order and once each. `setup` keeps running during the `join` commands
-    that follow it, and supplies their codes."""
+    that follow it, and supplies their codes. `other` is the node that has not failed."""
     waiting = []
     for command, hosts in block:
         if command.startswith('holdfast setup'):
@@ -63,7 +63,7 @@ def type_commands(c, block):
             waiting = []
             assert hosts, f'the README does not say where to run "{command}"'
             for host in hosts:
-                c.run(host, command)
+                c.run(other if host == 'other' else host, command)
 
 
 def test_readme_example(use_cluster):
@@ -78,7 +78,7 @@ def test_readme_example(use_cluster):
         c.run(standby, 'systemctl is-active nginx', status=3)
         c.die(owner)
         c.wait_for('client', f'{CURL} http://10.0.0.100/ | grep {standby}')
-        type_commands(c, after_failure)
+        type_commands(c, after_failure, standby)
         c.boot(owner)
         c.wait_healthy()
 

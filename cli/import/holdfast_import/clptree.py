@@ -88,7 +88,7 @@ REASONS = [
         ('heartbeat/comhb', LAN_ONLY_REASON),
         (
             'heartbeat/witnesshb',
-            'in Holdfast, a witness must be a cluster node. Add it to "nodes" with witness = true',
+            'Holdfast has its own witness. After the migration, run: holdfast node add --witness',
         ),
         ('heartbeat', 'Holdfast has no equivalent heartbeat setting'),
         ('server/device', 'only heartbeat addresses are imported'),

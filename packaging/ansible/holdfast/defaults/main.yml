@@ -22,7 +22,7 @@ holdfast_services: []
 
 # Per-node variables. The node name must equal the host name.
 holdfast_node: "{{ (holdfast_found.stdout | from_json).name }}"
-holdfast_witness: false         # the node votes, but runs no groups
+holdfast_witness: false         # the machine only votes, and gets neither the cluster key nor the configuration
 holdfast_links: ["{{ (holdfast_found.stdout | from_json).address }}"]
 
 # Allows a brief stop of groups whose resources change. Otherwise such a change is refused.

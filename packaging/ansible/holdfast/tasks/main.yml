@@ -30,25 +30,40 @@
     {"name": "$(uname -n)", "address": "$(ip -4 -o route get 192.0.2.1 2>/dev/null | sed 's/.* src \([0-9.]*\).*/\1/')",
      "package": $(is command -v holdfast), "key": $(is test -e /etc/holdfast/key), "config": $(is test -e /etc/holdfast/holdfast.conf),
      "runs": $(is systemctl is-active holdfast), "enabled": $(is systemctl is-enabled holdfast),
+     "full_witness": $(is sh -c 'grep -q "witness *= *true" $0 && ! grep -q "witness_key *=" $0' /etc/holdfast/holdfast.conf),
+     "witness_key": "$(sed -n 's/.*witness_key *= *"\([0-9a-f]*\)".*/\1/p' /etc/holdfast/holdfast.conf 2>/dev/null | head -n 1)",
+     "new_key": "$(od -A n -t x1 -N 32 /dev/urandom | tr -d ' \n')",
      "firewalld": $(is firewall-cmd --state), "added": "$(sed '1,/^# The role keeps/d' /etc/holdfast/holdfast.conf 2>/dev/null | base64 -w 0)"}
     END
   register: holdfast_found
   changed_when: false
   check_mode: false
+  no_log: true
 
 - name: Record the state of this node
   ansible.builtin.set_fact:
     holdfast_here: "{{ holdfast_found.stdout | from_json | combine({'name': holdfast_node, 'links': holdfast_links, 'witness': holdfast_witness | bool}) }}"
+  no_log: true
 
+# A witness may be a node of another cluster, so its own files say nothing about this one. A witness
+# that is a full node stays one until the administrator converts it.
 - name: Record the state of the cluster
   ansible.builtin.set_fact:
+    holdfast_first_node: "{{ _nodes[0].inventory_hostname }}"
+    holdfast_witness_key: >-
+      {{ '' if _nodes | selectattr('holdfast_here.full_witness') | list
+         else (_nodes | map(attribute='holdfast_here.witness_key') | select | list + [_nodes[0].holdfast_here.new_key]) | first }}
     holdfast_running: "{{ _nodes | selectattr('holdfast_here.runs') | map(attribute='inventory_hostname') | list }}"
-    holdfast_key_from: "{{ (_nodes | selectattr('holdfast_here.key') | map(attribute='inventory_hostname') | list + ansible_play_hosts) | first }}"
-    holdfast_key_missing: "{{ _nodes | rejectattr('holdfast_here.key') | list | length > 0 }}"
+    holdfast_key_from: "{{ (_nodes | selectattr('holdfast_here.key') | list + _nodes)[0].inventory_hostname }}"
     # What `service add` has written, preferably from a running node.
     holdfast_added: "{{ (_nodes | selectattr('holdfast_here.runs') | list + _nodes | selectattr('holdfast_here.config') | list + _nodes)[0].holdfast_here.added | b64decode }}"
   vars:
-    _nodes: "{{ ansible_play_hosts | map('extract', hostvars) | list }}"
+    _nodes: "{{ ansible_play_hosts | map('extract', hostvars) | rejectattr('holdfast_here.witness') | list }}"
+  no_log: true
+
+- name: Record whether this machine runs holdfastd or holdfast-witness
+  ansible.builtin.set_fact:
+    holdfast_unit: "{{ 'holdfast-witness' if holdfast_here.witness and 'witness_key' in holdfast_config else 'holdfast' }}"
 
 # firewalld learns of a new package's services only in a reload.
 - name: Open the cluster ports in the firewalld zone of each link
@@ -58,11 +73,11 @@
       [ -n "$address" ] || continue
       interface=$(ip -o address show to "$address" | awk '{ print $2; exit }')
       zone=$(firewall-cmd --get-zone-of-interface="$interface") || zone=$(firewall-cmd --get-default-zone)
-      firewall-cmd -q --zone="$zone" --query-service=holdfast && continue
+      firewall-cmd -q --zone="$zone" --query-service={{ holdfast_unit }} && continue
       echo changed
       {{ 'continue' if ansible_check_mode else '' }}
       firewall-cmd -q --reload
-      firewall-cmd -q --permanent --zone="$zone" --add-service=holdfast
+      firewall-cmd -q --permanent --zone="$zone" --add-service={{ holdfast_unit }}
       firewall-cmd -q --reload
     done
   register: holdfast_opened
@@ -74,13 +89,43 @@
   ansible.builtin.shell: "[ -e /etc/holdfast/key ] || holdfast keygen /etc/holdfast/key >&2 && cat /etc/holdfast/key"
   register: holdfast_key_read
   changed_when: not holdfast_here.key
-  when: holdfast_key_missing and inventory_hostname == holdfast_key_from
+  when:
+    - inventory_hostname == holdfast_key_from
+    - ansible_play_hosts | map('extract', hostvars) | selectattr('holdfast_unit', 'eq', 'holdfast') | rejectattr('holdfast_here.key') | list | length > 0
   no_log: true
 
 - name: Copy the key to nodes that have none
   ansible.builtin.shell: {cmd: umask 077 && cat >/etc/holdfast/key, stdin: "{{ hostvars[holdfast_key_from].holdfast_key_read.stdout | default('') }}"}
-  when: not holdfast_here.key and inventory_hostname != holdfast_key_from
+  when: holdfast_unit == 'holdfast' and not holdfast_here.key and inventory_hostname != holdfast_key_from
   no_log: true
+
+# The witness comes first, because a running cluster needs its vote to complete the change.
+- name: Set up the witness
+  when: holdfast_unit == 'holdfast-witness' and holdfast_here.package and not ansible_check_mode
+  block:
+    - name: Issue the ticket on a node
+      ansible.builtin.shell:
+        cmd: |
+          umask 077
+          file=$(mktemp) && trap 'rm -f "$file"' EXIT && cat >"$file" && holdfast config ticket "$file"
+        stdin: "{{ holdfast_config }}"
+      delegate_to: "{{ holdfast_first_node }}"
+      register: holdfast_ticket
+      changed_when: false
+      failed_when: false
+      no_log: true
+
+    - name: Check that the node has issued a ticket
+      ansible.builtin.assert: {that: holdfast_ticket.rc == 0, fail_msg: "{{ holdfast_ticket.stderr }}", quiet: true}
+
+    - name: Enable and start the witness
+      ansible.builtin.systemd: {name: holdfast-witness, state: started, enabled: true}
+
+    - name: Add the cluster to the witness
+      ansible.builtin.command: {cmd: holdfast-witness add --json, stdin: "{{ holdfast_ticket.stdout }}"}
+      register: holdfast_served
+      changed_when: holdfast_served.rc == 0 and (holdfast_served.stdout | from_json).changed
+      no_log: true
 
 # The change is atomic across all nodes. Unchanged groups keep running.
 - name: Apply the configuration to the running cluster
@@ -112,11 +157,11 @@
   register: holdfast_written
   changed_when: "'changed' in holdfast_written.stdout"
   check_mode: false
-  when: holdfast_here.package and (holdfast_running | length == 0 or not holdfast_here.config)
+  when: holdfast_unit == 'holdfast' and holdfast_here.package and (holdfast_running | length == 0 or not holdfast_here.config)
 
 - name: Enable and start Holdfast
   ansible.builtin.systemd: {name: holdfast, state: started, enabled: true}
-  when: holdfast_here.package and not (holdfast_here.runs and holdfast_here.enabled)
+  when: holdfast_unit == 'holdfast' and holdfast_here.package and not (holdfast_here.runs and holdfast_here.enabled)
 
 # The command checks all nodes, and undoes its changes if it fails. The nodes may still be starting.
 - name: Add the services
@@ -125,7 +170,7 @@
     holdfast service add --yes --address {{ ([item.address] + item.options | default([]) + ['--'] + item.units) | map('quote') | join(' ') }}
   loop: "{{ holdfast_services }}"
   when:
-    - inventory_hostname == (ansible_play_hosts | map('extract', hostvars) | rejectattr('holdfast_here.witness') | first).inventory_hostname
+    - inventory_hostname == holdfast_first_node
     - not holdfast_added is search('address = "' ~ item.address.split('/')[0] | regex_escape ~ '[/"]')
 
 - name: Wait until the groups run
@@ -140,6 +185,7 @@
   changed_when: false
   check_mode: false
   run_once: true
+  delegate_to: "{{ holdfast_first_node }}"
   when: holdfast_here.runs or (holdfast_here.package and not ansible_check_mode)
 
 - name: Read the cluster status
