@@ -76,6 +76,8 @@ static void send_heartbeat(struct world *w, uint8_t from)
 			d->vector.header.knows_continuity = d->vector.header.may_continue = false;
 			d->vector.header.system_disk = SYSTEM_DISK_UNKNOWN;
 		}
+		if (w->config.nodes[to].keyless)
+			d->vector = (struct heartbeat){.header = d->vector.header};
 		memcpy(d->rows.desired_groups, v->desired_groups,
 		       v->n_groups * sizeof *v->desired_groups);
 		memcpy(d->rows.observed_groups, v->observed_groups,
@@ -241,6 +243,8 @@ void finish_write(struct world *w, uint8_t i)
 	if (!w->disk_fails[i]) {
 		w->disk[i] = w->next[i];
 		w->on_disk[i] = true;
+		if (w->config.nodes[i].keyless)
+			w->held_on_disk = w->held_next;
 	}
 	step(w, i, &e);
 }
@@ -434,8 +438,51 @@ static void begin_write(struct world *w, uint8_t i)
 {
 	core_get_durable_state(w->core[i], &w->next[i]);
 	w->unwritten[i] = w->next[i].generation;
+	if (w->config.nodes[i].keyless) {
+		w->held_next = w->held;
+		w->held_next.label = *core_witness_get_label(w->core[i]);
+		core_witness_get_settings(w->core[i], &w->held_next.settings);
+	}
 	if (!w->disk_slow[i])
 		finish_write(w, i);
+}
+
+static bool reaches_witness(const struct world *w, uint8_t i, uint8_t witness)
+{
+	return !w->lose_snapshots && !w->cut[i][witness] && !w->dead[witness] &&
+	       !w->frozen[witness];
+}
+
+static void offer_snapshot(struct world *w, uint8_t i, uint8_t witness)
+{
+	static struct witness_snapshot snapshot;
+	struct snapshot_offer offer;
+	int taken;
+
+	w->offers++;
+	if (!reaches_witness(w, i, witness))
+		return;
+	core_get_snapshot_offer(w->core[i], witness, &offer, &snapshot);
+	taken = core_witness_take_offer(&w->core[witness], &offer);
+	assert_in_range(taken, 0, 1);
+	if (!taken)
+		return;
+	w->held.snapshot = snapshot;
+	w->held.seal = w->cluster_key;
+	step(w, witness, &(struct core_event){.type = CORE_EVENT_TICK});
+}
+
+static void fetch_snapshot(struct world *w, uint8_t i, uint8_t witness)
+{
+	struct core_event e = {.type = CORE_EVENT_SNAPSHOT, .snapshot.node = witness};
+
+	if (!reaches_witness(w, i, witness) || w->cut[witness][i])
+		return;
+	e.snapshot.id = core_witness_get_label(w->core[witness])->id;
+	if (w->held.seal == w->cluster_key)
+		e.snapshot.snapshot = &w->held.snapshot;
+	if (e.snapshot.id.number)
+		step(w, i, &e);
 }
 
 static void execute_action(struct world *w, uint8_t i, const struct core_action *a)
@@ -505,7 +552,11 @@ static void execute_action(struct world *w, uint8_t i, const struct core_action 
 	case CORE_ACTION_READ_RESERVATION:
 		read_reservation(w, i, a);
 		break;
+	case CORE_ACTION_FETCH_SNAPSHOT:
+		fetch_snapshot(w, i, a->snapshot.node);
+		break;
 	case CORE_ACTION_MONITOR: /* Already executed in step(). */
+	case CORE_ACTION_OFFER_SNAPSHOT:
 		break;
 	case CORE_ACTION_PING:
 	/*
@@ -516,8 +567,6 @@ static void execute_action(struct world *w, uint8_t i, const struct core_action 
 	case CORE_ACTION_PROBE_CANCEL:
 		assert_true(w->config.arbiter);
 		break;
-	case CORE_ACTION_OFFER_SNAPSHOT:
-	case CORE_ACTION_FETCH_SNAPSHOT:
 	case CORE_ACTION_TYPE_COUNT_:
 		fail();
 	}
@@ -582,7 +631,7 @@ void step(struct world *w, uint8_t i, const struct core_event *event)
 	core_assert_invariants(w->core[i]);
 	w->most_actions = mine->n > w->most_actions ? mine->n : w->most_actions;
 	/*
-	 * Execute monitor and site actions first. Other actions may complete immediately and run a
+	 * Execute monitor, site and offer actions first. Other actions may complete immediately and run a
 	 * nested step of the core before the rest of this list is executed.
 	 */
 	for (size_t k = 0; k < mine->n; k++)
@@ -590,6 +639,8 @@ void step(struct world *w, uint8_t i, const struct core_event *event)
 			execute_monitor_action(w, i, &mine->action[k]);
 		else if (mine->action[k].type == CORE_ACTION_SITE)
 			w->site[i] = mine->action[k];
+		else if (mine->action[k].type == CORE_ACTION_OFFER_SNAPSHOT)
+			offer_snapshot(w, i, mine->action[k].snapshot.node);
 	execute_actions_from(w, i, mine, 0);
 	assert_single_owner(w);
 }
@@ -722,6 +773,20 @@ static void kernel_set_incarnation(struct world *w, uint8_t i)
 	w->kernels->gone[i] = false;
 }
 
+/* A witness with an empty disk starts from a ticket for the present configuration. */
+static int create_core(struct world *w, uint8_t i)
+{
+	const struct durable_state *durable = w->on_disk[i] ? &w->disk[i] : NULL;
+
+	if (!w->config.nodes[i].keyless)
+		return core_new(&w->config, durable, w->running[i], local_now(w, i), &w->core[i]);
+	w->held = w->held_on_disk;
+	if (!durable)
+		witness_settings_from_config(&w->config, i, &w->held.settings);
+	return core_witness_new(&w->held.settings, durable ? &w->held.label : NULL, durable,
+				local_now(w, i), &w->core[i]);
+}
+
 void boot(struct world *w, uint8_t i)
 {
 	w->config.self = i;
@@ -737,9 +802,7 @@ void boot(struct world *w, uint8_t i)
 	w->round[i].at = HA_TIME_NEVER;
 	if (w->kernels)
 		kernel_boot(w->kernels, &w->config, i);
-	assert_int_equal(core_new(&w->config, w->on_disk[i] ? &w->disk[i] : NULL, w->running[i],
-				  local_now(w, i), &w->core[i]),
-			 0);
+	assert_int_equal(create_core(w, i), 0);
 	w->budget[i] = -1;
 	drop_deferred_work(w, i);
 	if (w->kernels)

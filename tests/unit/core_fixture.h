@@ -9,7 +9,7 @@
  * simulator.
  */
 
-#include "include/core.h"
+#include "include/witness.h"
 #include "tests/unit/core_kernel.h"
 #include "tests/unit/test.h"
 
@@ -62,6 +62,14 @@ struct round {
 	ha_time at; /* HA_TIME_NEVER if no cycle is in progress. */
 	/* The result of a completed cycle, kept here while the daemon is frozen. */
 	bool done, failed;
+};
+
+/* A witness's snapshot. The seal is the number of the cluster key with which it was written. */
+struct held_snapshot {
+	struct witness_settings settings;
+	struct snapshot_label label;
+	struct witness_snapshot snapshot;
+	unsigned int seal;
 };
 
 struct world {
@@ -162,6 +170,11 @@ struct world {
 	unsigned int applied[N_MAX]; /* Number of actions that apply a configuration. */
 	/* Arguments of the latest action that applied a configuration. */
 	uint64_t apply_generation[N_MAX], apply_hash[N_MAX];
+	/* The witness without the cluster key. Offers and fetches arrive without delay. */
+	struct held_snapshot held, held_next, held_on_disk;
+	unsigned int cluster_key; /* the number of the key that the data nodes have */
+	bool lose_snapshots;	  /* Drop all offers and fetches. */
+	unsigned int offers;
 };
 
 /* Completes a resource operation that was left pending. */
