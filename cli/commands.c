@@ -806,8 +806,8 @@ const struct cli_command cli_commands[] = {
 	 check_options, cli_config_check, NULL},
 	{"config ticket", "[FILE]", 0, 1, "print the ticket for the witness",
 	 "'holdfast-witness add' reads the ticket on a witness that cannot use 'holdfast join', "
-	 "such as a container. The ticket contains the witness's key. The default for FILE is " CLI_DEFAULT_CONFIG
-	 ".",
+	 "such as a container. The ticket contains the witness's key. The default for FILE "
+	 "is " CLI_DEFAULT_CONFIG ".",
 	 NULL, cli_config_ticket, NULL},
 	{"config apply", "FILE", 1, 1, "apply a configuration file to the whole cluster",
 	 "Every node checks the file first. Then either all nodes apply it or none does. Unchanged "

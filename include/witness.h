@@ -42,7 +42,7 @@ struct witness_snapshot {
 	struct durable_state state;
 };
 
-/* Asks a witness to replace its snapshot. The sealed struct witness_snapshot accompanies it (WT4). */
+/* Asks a witness to replace its snapshot. The sealed snapshot accompanies it (WT4). */
 struct snapshot_offer {
 	struct snapshot_id base;      /* the witness's snapshot that the writer has merged */
 	uint64_t witness_incarnation; /* The offer is void for any other incarnation. */
@@ -61,7 +61,8 @@ void witness_settings_from_config(const struct core_config *config, uint8_t witn
  * step. It does not change the core.
  */
 void core_get_snapshot_offer(const struct core *core, uint8_t witness,
-			     struct snapshot_offer *ret_offer, struct witness_snapshot *ret_snapshot);
+			     struct snapshot_offer *ret_offer,
+			     struct witness_snapshot *ret_snapshot);
 
 /* ---- on a witness ---- */
 

@@ -343,7 +343,7 @@ _must_check_ int install_start_service(char errmsg[SETUP_ERRMSG_SIZE]);
 /* Stops and disables holdfastd. */
 void install_stop_service(void);
 /*
- * Enables and starts holdfast-witness, and makes it serve the cluster of `ticket`. Returns 0 and the
+ * Starts holdfast-witness, and makes it serve the cluster of `ticket`. Returns 0 and the
  * cluster's id, or -errno with a message. The id is empty if the witness had that ticket before.
  */
 _must_check_ int install_add_ticket(const char *ticket, char ret_id[WITNESS_ID_TEXT_SIZE],

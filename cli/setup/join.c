@@ -154,8 +154,8 @@ static json_t *handle_remove_ticket(struct joiner *joiner, const json_t *)
 }
 
 /*
- * Starts holdfastd, except on a witness. From this point on the installed files are kept, even if the start fails,
- * unless the start is provisional and a rejection follows.
+ * Starts holdfastd, except on a witness. From this point on the files or the ticket are kept, even
+ * if the start fails, unless the start is provisional and a rejection follows.
  */
 static json_t *handle_start_service(struct joiner *joiner, const json_t *parameters)
 {

@@ -207,7 +207,8 @@ int join_invite_machine(const struct invitation *invitation, struct join_connect
 		(void)snprintf(suffix, sizeof suffix, "/%u", port);
 	if (r == 0)
 		(void)printf(
-			"\nOn %s, run this as root within 10 minutes:\n\n    holdfast join %s%s%s\n\n"
+			"\nOn %s, run this as root within 10 minutes:\n\n"
+			"    holdfast join %s%s%s\n\n"
 			"When prompted, enter this code: %s\n\n"
 			"waiting for %s to connect to TCP port %u\n",
 			target, invitation->address, suffix,
@@ -270,7 +271,7 @@ static int validate_joiner(const struct machine *machine, const struct machine *
 			errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 			"this machine is running the setup. Run 'holdfast join' on another "
 			"machine");
-	/* A witness serves clusters of different versions, and rejects a ticket that it cannot read. */
+	/* A witness serves clusters of any version whose tickets it can read. */
 	if (!machine->witness && (!version || strcmp(version, HOLDFAST_VERSION) != 0))
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 				  "%s has version %.32s of Holdfast, but %s has " HOLDFAST_VERSION

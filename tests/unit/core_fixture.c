@@ -631,8 +631,8 @@ void step(struct world *w, uint8_t i, const struct core_event *event)
 	core_assert_invariants(w->core[i]);
 	w->most_actions = mine->n > w->most_actions ? mine->n : w->most_actions;
 	/*
-	 * Execute monitor, site and offer actions first. Other actions may complete immediately and run a
-	 * nested step of the core before the rest of this list is executed.
+	 * Execute monitor, site and offer actions first. Other actions may complete immediately and
+	 * run a nested step of the core before the rest of this list is executed.
 	 */
 	for (size_t k = 0; k < mine->n; k++)
 		if (mine->action[k].type == CORE_ACTION_MONITOR)

@@ -419,7 +419,7 @@ static bool all_members_accepted(const struct core *c, const struct view *v)
 		    p->header.incarnation != p->member_incarnation)
 			return false;
 	}
-	/* A data node's cluster record comes with its acceptance, but a witness's does not (WT6). */
+	/* Unlike a data node, a witness sends no cluster record with its acceptance (WT6). */
 	return !(v->members & c->membership.keyless) || snapshot_is_merged(c);
 }
 

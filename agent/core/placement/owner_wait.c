@@ -31,7 +31,7 @@ static bool can_vouch(const struct core *c)
 		    !can_vouch_for_record(c, record->owner, record->version.epoch))
 			return false;
 	}
-	/* A witness has only the oldest record of each owner, which is the one that matters (WT5). */
+	/* A witness knows only the oldest record of each owner, which decides the result (WT5). */
 	for (uint8_t n = 0; is_keyless(c, c->self) && n < c->cfg.n_nodes; n++)
 		if (owned_since[n] && !can_vouch_for_record(c, n, owned_since[n]))
 			return false;

@@ -11,8 +11,8 @@
 #define ALLOWANCE (8 * LOST_EPOCHS_BOUND)
 
 /* How long the data nodes wait for a witness, and how long it is then left out (WT13). */
-#define PATIENCE_TIMEOUTS 5
-#define PATIENCE_MIN_US	  (3 * USEC_PER_SEC)
+#define GRACE_TIMEOUTS	  5
+#define GRACE_MIN_US	  (3 * USEC_PER_SEC)
 #define LEFT_OUT_FIRST_US (10 * USEC_PER_SEC)
 #define LEFT_OUT_MAX_US	  (600 * USEC_PER_SEC)
 
@@ -149,13 +149,20 @@ static void supply_cluster_record(const struct core *c, struct heartbeat_header 
 	}
 }
 
+static bool is_coordinated_by(const struct view *view, uint8_t node)
+{
+	return view->epoch && view->coordinator == node;
+}
+
 bool witness_filter_header(struct core *c, const struct heartbeat_header *claimed,
 			   struct heartbeat_header *ret)
 {
 	bool plausible;
 
-	if (claimed->node >= claimed->n_peers || claimed->accepted.coordinator == claimed->node ||
-	    claimed->installed.coordinator == claimed->node || !accept_incarnation(c, claimed))
+	if (claimed->node >= claimed->n_peers ||
+	    is_coordinated_by(&claimed->accepted, claimed->node) ||
+	    is_coordinated_by(&claimed->installed, claimed->node) ||
+	    !accept_incarnation(c, claimed))
 		return false;
 	/* The rest of the header is still needed, to fetch a snapshot that explains the epochs. */
 	plausible = accept_epochs(c, claimed);
@@ -256,13 +263,13 @@ static bool is_settled(const struct core *c)
 	       h->durable_digest == local->desired_digest && !h->store_failed;
 }
 
-static ha_time patience_end(const struct core *c)
+static ha_time grace_period_end(const struct core *c)
 {
-	uint64_t us = PATIENCE_TIMEOUTS * local_hb(c)->timeout_us;
+	uint64_t us = GRACE_TIMEOUTS * local_hb(c)->timeout_us;
 
 	if (!c->witness.waiting_since.us || !c->peers[core_witness_node(c)].reachable)
 		return HA_TIME_NEVER;
-	return ha_time_add(c->witness.waiting_since, us > PATIENCE_MIN_US ? us : PATIENCE_MIN_US);
+	return ha_time_add(c->witness.waiting_since, us > GRACE_MIN_US ? us : GRACE_MIN_US);
 }
 
 static void begin_penalty(struct core *c)
@@ -288,7 +295,7 @@ static void update_penalty(struct core *c)
 		w->waiting_since = HA_TIME_ZERO;
 	else if (!w->waiting_since.us)
 		w->waiting_since = c->now;
-	if (ha_time_reached(patience_end(c), c->now))
+	if (ha_time_reached(grace_period_end(c), c->now))
 		begin_penalty(c);
 }
 
@@ -331,5 +338,5 @@ ha_time witness_next_deadline(const struct core *c)
 {
 	if (!core_has_witness_peer(c))
 		return HA_TIME_NEVER;
-	return c->witness.penalty_until.us ? c->witness.penalty_until : patience_end(c);
+	return c->witness.penalty_until.us ? c->witness.penalty_until : grace_period_end(c);
 }
