@@ -343,6 +343,11 @@ void config_check_local_machine(const struct config *config, mode_t mode,
 			report, 0,
 			"other users can change this file, which specifies programs that run as "
 			"root. Remove their write permission with chmod go-w");
+	if ((mode & S_IROTH) && config_get_keyless_nodes(config))
+		config_report_warning(
+			report, 0,
+			"all users can read this file, and could vote in place of the witness with "
+			"its witness_key. Remove their read permission with chmod o-r");
 	if (config->power_command)
 		config_report_warning(
 			report, 0,

@@ -61,6 +61,25 @@ TEST(another_key_or_port_replaces_the_witness)
 	config_free(from);
 }
 
+static bool warns_about_readers(const char *text, mode_t mode)
+{
+	struct config *config = load(text);
+	bool found = false;
+
+	config_check_local_machine(config, mode, &report);
+	for (size_t i = 0; i < report.n; i++)
+		found |= strstr(report.problem[i].text, "chmod o-r") != NULL;
+	config_free(config);
+	return found;
+}
+
+TEST(readable_file_with_a_key_gets_a_warning)
+{
+	assert_true(warns_about_readers(CLUSTER(WITH(KEY_A)), 0644));
+	assert_false(warns_about_readers(CLUSTER(WITH(KEY_A)), 0640));
+	assert_false(warns_about_readers(CLUSTER(""), 0644));
+}
+
 static void assert_names_but_hides_key(char *text)
 {
 	assert_non_null(strstr(text, "witness_key"));
