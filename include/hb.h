@@ -88,6 +88,7 @@ enum hb_drop_reason {
 	HB_DROP_STALE,
 	/* A BPF probe that reached the socket because no responder is attached here. */
 	HB_DROP_PROBE,
+	HB_DROP_RATE, /* from a witness that sends heartbeats far too often */
 	HB_DROP_REASON_COUNT_
 };
 const char *hb_drop_reason_to_string(enum hb_drop_reason reason);
@@ -267,6 +268,8 @@ enum hb_drop_reason hb_wire_decode(const struct hb_datagram *datagram,
 /* ---- UDP transport ---- */
 
 struct hb_udp;
+struct snapshot_offer;
+struct witness_snapshot;
 
 struct hb_udp_config {
 	struct hb_limits limits;
@@ -281,6 +284,11 @@ struct hb_udp_config {
 	 */
 	struct sockaddr_storage address[NODES_MAX][LINKS_MAX];
 	struct hb_keys keys;
+	/* The port and key of each witness that lacks the cluster key. Other nodes have port 0. */
+	struct {
+		uint16_t port;
+		uint8_t key[HB_KEY_BYTES];
+	} witness[NODES_MAX];
 };
 
 struct hb_link_stats {
@@ -350,7 +358,7 @@ void hb_udp_set_keys(struct hb_udp *udp, const struct hb_keys *keys);
 /*
  * Sends `v` to every peer on every link. The peers in `full` receive all records; for `periodic`,
  * see struct hb_tx_targets. Never blocks: a full socket buffer or a missing address is counted as a
- * send error.
+ * send error. A keyless witness receives only the header, and never a probe or an event message.
  */
 void hb_udp_send_heartbeat(struct hb_udp *udp, const struct heartbeat *v, node_mask full,
 			   bool periodic, ha_time now);
@@ -367,6 +375,14 @@ void hb_udp_flush_probes(struct hb_udp *udp);
 void hb_udp_send_event_msg(struct hb_udp *udp, uint8_t peer, const void *data, size_t n,
 			   ha_time now);
 
+/* Seals `snapshot` with the cluster keys, and sends it to a witness on every link (WT4). */
+void hb_udp_send_offer(struct hb_udp *udp, uint8_t node, const struct snapshot_offer *offer,
+		       const struct witness_snapshot *snapshot);
+/* Sends the previous offer again. Returns false if there is none, or if the keys have changed. */
+bool hb_udp_repeat_offer(struct hb_udp *udp, uint8_t node);
+/* Asks a witness for its snapshot. hb_udp_receive() returns at most one reply for each call. */
+void hb_udp_send_fetch(struct hb_udp *udp, uint8_t node);
+
 /*
  * A received message. `repeated` is set if the heartbeat is a duplicate of one from another link.
  * The message then holds the peer's newest heartbeat once more, so that the core learns that this
@@ -376,12 +392,15 @@ struct hb_udp_message {
 	struct hb_decoded decoded;
 	uint8_t link;
 	bool repeated;
+	/* For HB_MESSAGE_SNAPSHOT, only these, decoded.type and decoded.from are set. */
+	struct snapshot_id snapshot_id;		 /* as the witness states it */
+	const struct witness_snapshot *snapshot; /* NULL if the seal is invalid */
 };
 /*
- * Returns the next received message: a part of a peer's newest heartbeat, an event message, or the
- * newest probe reply on a link. The result is 1 with the message in *ret, or 0 if none is left.
- * Pointers in *ret are valid until the next call. Only a bounded number of datagrams is read at a
- * time, so a flood cannot stall the caller; the rest stay in the socket.
+ * Returns the next received message: a part of a peer's newest heartbeat, an event message, the
+ * newest probe reply on a link, or a witness's snapshot. The result is 1 with the message in *ret,
+ * or 0 if none is left. Pointers in *ret are valid until the next call. Only a bounded number of
+ * datagrams is read at a time, so a flood cannot stall the caller; the rest stay in the socket.
  */
 _must_check_ int hb_udp_receive(struct hb_udp *udp, ha_time now, struct hb_udp_message *ret);
 

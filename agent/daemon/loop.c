@@ -28,6 +28,7 @@
 #include "agent/daemon/peer/arbiter_ping.h"
 #include "agent/daemon/storage/qdisk_client.h"
 #include "agent/daemon/site/etcd_client.h"
+#include "include/witness.h"
 #include "lib/startup/hot_restart.h"
 #include "agent/daemon/resource/recovery_hook.h"
 #include "lib/status/event_names.h"
@@ -237,7 +238,8 @@ static void queue_bpf_probes(struct agent *agent, ha_time now)
 	if (agent->ctx.config->kernel_support == KERNEL_SUPPORT_OFF)
 		return;
 	for (uint8_t n = 0; n < agent->ctx.config->n_nodes; n++) {
-		if (n == agent->ctx.self || !core_probe_is_due(agent->ctx.core, n))
+		if (n == agent->ctx.self || config_is_keyless(agent->ctx.config, n) ||
+		    !core_probe_is_due(agent->ctx.core, n))
 			continue;
 		hot_restart_begin_update(agent->hot_restart);
 		core_build_probe(agent->ctx.core, n, now, &probe);
@@ -388,9 +390,11 @@ static void execute_core_action(struct agent *agent, const struct core_action *a
 	case CORE_ACTION_SITE:
 		etcd_client_start_cycle(agent->etcd, action);
 		break;
-	case CORE_ACTION_DELEGATE: /* handled in step_and_execute_actions() */
-	case CORE_ACTION_OFFER_SNAPSHOT:
 	case CORE_ACTION_FETCH_SNAPSHOT:
+		hb_udp_send_fetch(agent->lan, action->snapshot.node);
+		break;
+	case CORE_ACTION_DELEGATE:	 /* handled in step_and_execute_actions() */
+	case CORE_ACTION_OFFER_SNAPSHOT: /* handled in step_core_locked() */
 	case CORE_ACTION_TYPE_COUNT_:
 	default:
 		break;
@@ -407,6 +411,23 @@ static bool is_heartbeat_action(const struct core_action *action)
 	       action->type == CORE_ACTION_LEASE;
 }
 
+static void offer_snapshot(struct agent *agent, const struct core_action *action)
+{
+	static struct witness_snapshot snapshot; /* too large for the stack */
+	struct snapshot_offer offer;
+	uint8_t witness = action->snapshot.node;
+
+	/* After a hot restart, the transport lacks the offer that the core wants to repeat. */
+	if (action->snapshot.repeat && hb_udp_repeat_offer(agent->lan, witness))
+		return;
+	core_get_snapshot_offer(agent->ctx.core, witness, &offer, &snapshot);
+	hb_udp_send_offer(agent->lan, witness, &offer, &snapshot);
+}
+
+/*
+ * Offers are sent here, because they describe the core as this step has left it. The core may be
+ * stepped again while the other actions are executed.
+ */
 static void step_core_locked(struct agent *agent, const struct core_event *event, ha_time now,
 			     struct core_actions *actions)
 {
@@ -415,6 +436,9 @@ static void step_core_locked(struct agent *agent, const struct core_event *event
 	hot_restart_begin_update(agent->hot_restart);
 	core_step(agent->ctx.core, event, now, actions);
 	hot_restart_end_update(agent->hot_restart);
+	for (size_t i = 0; i < actions->n; i++)
+		if (actions->action[i].type == CORE_ACTION_OFFER_SNAPSHOT)
+			offer_snapshot(agent, &actions->action[i]);
 }
 
 /*
@@ -488,7 +512,7 @@ static void update_event_sync_peers(struct agent *agent, ha_time now)
 
 	agent->peers_changed = false;
 	for (uint8_t n = 0; n < agent->ctx.config->n_nodes; n++) {
-		if (n == agent->ctx.self)
+		if (n == agent->ctx.self || config_is_keyless(agent->ctx.config, n))
 			continue;
 		core_get_peer_info(agent->ctx.core, n, now, &info);
 		event_sync_set_peer_reachable(agent->event_log.sync, n, info.paths != 0);
@@ -580,9 +604,15 @@ static void handle_peer_message(struct agent *agent, const struct hb_udp_message
 			&(struct core_event){.type = CORE_EVENT_PROBE_REPLY,
 					     .probe = {.reply = d->probe_reply, .link = m->link}});
 		break;
-	case HB_MESSAGE_OFFER:
-	case HB_MESSAGE_FETCH:
 	case HB_MESSAGE_SNAPSHOT:
+		process_event_and_queue(
+			agent, &(struct core_event){.type = CORE_EVENT_SNAPSHOT,
+						    .snapshot = {.node = d->from,
+								 .id = m->snapshot_id,
+								 .snapshot = m->snapshot}});
+		break;
+	case HB_MESSAGE_OFFER: /* The transport drops these, which only a witness accepts. */
+	case HB_MESSAGE_FETCH:
 		break;
 	case HB_MESSAGE_EVENTS:
 	default:
@@ -1047,6 +1077,13 @@ static int on_restart_signal(sd_event_source *source, const struct signalfd_sigi
 	return on_shutdown_signal(source, si, userdata);
 }
 
+/* The snapshots that witnesses keep must be sealed with the present cluster keys (WT9). */
+static void request_new_seals(struct agent *agent)
+{
+	if (config_get_keyless_nodes(agent->ctx.config))
+		post_core_event(&agent->ctx, &(struct core_event){.type = CORE_EVENT_KEYS_CHANGED});
+}
+
 /*
  * Handles SIGHUP by rereading the cluster keys. A blocking read in the event loop is acceptable
  * here, because the key file is small and on the same disk as /etc.
@@ -1054,6 +1091,7 @@ static int on_restart_signal(sd_event_source *source, const struct signalfd_sigi
 static int on_reload_keys_signal(sd_event_source *, const struct signalfd_siginfo *, void *userdata)
 {
 	struct agent *agent = userdata;
+	const struct daemon_identity before = agent->identity;
 	struct hb_keys keys;
 
 	agent->prereqs.restart.check_at = HA_TIME_ZERO;
@@ -1063,6 +1101,8 @@ static int on_reload_keys_signal(sd_event_source *, const struct signalfd_siginf
 	hb_udp_set_keys(agent->lan, &keys);
 	modules_set_keys(agent, &keys);
 	agent_record_identity(agent, &keys);
+	if (memcmp(before.key_ids, agent->identity.key_ids, sizeof before.key_ids) != 0)
+		request_new_seals(agent);
 	log_notice("reloaded %s: %u key%s, signing with %08" PRIx32, agent->ctx.config->key_file,
 		   keys.n, keys.n == 1 ? "" : "s", keys.id[0]);
 	hb_keys_wipe(&keys);
@@ -1159,6 +1199,7 @@ int loop_init(struct agent *agent)
 void loop_run_first_iteration(struct agent *agent)
 {
 	mark_iteration_start(agent, clock_boottime());
+	request_new_seals(agent); /* The previous daemon may have had other keys. */
 	process_event_and_queue(agent, &tick);
 	finish_iteration(agent);
 	notify_service_manager(agent->notify, "READY=1");

@@ -139,6 +139,19 @@ void agent_record_identity(struct agent *agent, const struct hb_keys *keys)
 		hot_restart_record_identity(agent->hot_restart, identity);
 }
 
+static void describe_peers(const struct config *config, struct hb_udp_config *lan)
+{
+	for (uint8_t n = 0; n < config->n_nodes; n++) {
+		const struct node_config *node = &config->nodes[n];
+
+		memcpy(lan->address[n], node->link, sizeof lan->address[n]);
+		if (!config_is_keyless(config, n))
+			continue;
+		lan->witness[n].port = node->witness_port;
+		memcpy(lan->witness[n].key, node->witness_key, sizeof lan->witness[n].key);
+	}
+}
+
 static int start_cluster_transports(struct agent *agent)
 {
 	_cleanup_free_ struct hb_udp_config *lan = calloc(1, sizeof *lan);
@@ -163,8 +176,7 @@ static int start_cluster_transports(struct agent *agent)
 	lan->port = config->port;
 	lan->timeout_us = config->timing.timeout_us;
 	lan->late_percent = config->timing.late_percent;
-	for (uint8_t n = 0; n < config->n_nodes; n++)
-		memcpy(lan->address[n], config->nodes[n].link, sizeof lan->address[n]);
+	describe_peers(config, lan);
 	r = agent_load_keys(config->key_file, &lan->keys);
 	if (r < 0)
 		return r;

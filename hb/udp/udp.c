@@ -406,10 +406,11 @@ static void init_link_addresses(struct hb_udp *udp, const struct hb_udp_config *
 			set_udp_address(&l->address, &config->address[udp->self][k], config->port);
 		for (uint8_t n = 0; n < udp->limits.n_nodes; n++) {
 			struct udp_path *path = &udp->peer[n].path[k];
+			uint16_t port = config->witness[n].port ?: config->port;
 
 			if (n != udp->self)
-				path->address_bytes = set_udp_address(
-					&path->address, &config->address[n][k], config->port);
+				path->address_bytes = set_udp_address(&path->address,
+								      &config->address[n][k], port);
 		}
 	}
 }
@@ -479,6 +480,8 @@ int hb_udp_new(const struct hb_udp_config *config, struct hb_udp **ret, char err
 	init_link_addresses(udp, config);
 	r = allocate_rx_slots(udp);
 	if (r >= 0)
+		r = udp_create_witnesses(udp, config);
+	if (r >= 0)
 		r = open_all_links(udp, error);
 	if (r < 0)
 		return r;
@@ -496,6 +499,7 @@ struct hb_udp *hb_udp_free(struct hb_udp *udp)
 	cleanup_closep(&udp->icmp_fd[1]);
 	hb_keys_wipe(&udp->keys);
 	explicit_bzero(&udp->probe_keys, sizeof udp->probe_keys);
+	udp_free_witnesses(udp);
 	free(udp->slots);
 	free(udp);
 	return NULL;
@@ -545,6 +549,7 @@ void hb_udp_set_keys(struct hb_udp *udp, const struct hb_keys *keys)
 {
 	udp->keys = *keys;
 	hb_probe_keys_derive(keys, &udp->probe_keys);
+	udp_discard_offers(udp); /* They are sealed with the previous keys (WT9). */
 	for (uint8_t n = 0; n < udp->limits.n_nodes; n++)
 		/*
 		 * Assume that the peer lacks the new key until its next heartbeat shows otherwise.
@@ -567,6 +572,8 @@ void udp_choose_signing_key(struct hb_udp *udp, ha_time now)
 		uint64_t us = KEY_INFO_TIMEOUTS * udp->timeout_us +
 			      (peer->offload ? KEY_INFO_OFFLOAD_US : 0);
 
+		if (peer->witness)
+			continue; /* It has neither key, and must not delay the rotation. */
 		if (peer->key_seen_at.us > 0 && !peer->knows_newest_key &&
 		    ha_time_since(now, peer->key_seen_at) < us)
 			udp->keys.sign = 1;
@@ -622,8 +629,7 @@ static void send_batch(int fd, struct outgoing *all, unsigned int probes)
 	}
 }
 
-/* Sends udp->out to the nodes in `to` on one link, together with the queued probes. */
-static void send_on_link(struct hb_udp *udp, uint8_t link, size_t n, node_mask to)
+void udp_send_on_link(struct hb_udp *udp, uint8_t link, size_t n, node_mask to)
 {
 	struct iovec out = {.iov_base = udp->out, .iov_len = n}, probe[NODES_MAX];
 	struct udp_link *l = &udp->link[link];
@@ -642,36 +648,39 @@ static void send_on_link(struct hb_udp *udp, uint8_t link, size_t n, node_mask t
 	send_batch(l->fd, &all, n_heartbeats);
 }
 
-static void send_on_all_links(struct hb_udp *udp, size_t n, node_mask to)
+void udp_send_on_all_links(struct hb_udp *udp, size_t n, node_mask to)
 {
 	for (uint8_t k = 0; k < udp->n_links; k++) {
 		if (udp->link[k].fd >= 0)
-			send_on_link(udp, k, n, to);
+			udp_send_on_link(udp, k, n, to);
 	}
 }
 
 void hb_udp_flush_probes(struct hb_udp *udp)
 {
-	send_on_all_links(udp, 0, 0);
+	udp_send_on_all_links(udp, 0, 0);
 }
 
 void hb_udp_send_heartbeat(struct hb_udp *udp, const struct heartbeat *v, node_mask full,
 			   bool periodic, ha_time now)
 {
 	node_mask all = (node_mask)(((uint64_t)1 << udp->limits.n_nodes) - 1);
+	struct hb_tx_targets targets = {.to = all & ~node_bit(udp->self) & ~udp->witnesses,
+					.full = full & ~udp->witnesses,
+					.periodic = periodic};
 	struct hb_cursor *cursor;
 	node_mask to;
 
 	udp->incarnation = v->header.incarnation;
 	udp->safety_hash = v->header.safety_hash;
 	udp_choose_signing_key(udp, now);
-	hb_tx_plan_heartbeat(&udp->tx, v, &udp->limits,
-			     &(struct hb_tx_targets){all & ~node_bit(udp->self), full, periodic});
+	hb_tx_plan_heartbeat(&udp->tx, v, &udp->limits, &targets);
 	while ((cursor = hb_tx_next_part(&udp->tx, &to))) {
 		size_t n = hb_wire_encode_heartbeat(v, &udp->limits, &udp->keys, cursor, udp->out);
 
-		send_on_all_links(udp, n, to);
+		udp_send_on_all_links(udp, n, to);
 	}
+	udp_send_witness_heartbeats(udp, &v->header);
 }
 
 void hb_udp_send_event_msg(struct hb_udp *udp, uint8_t peer, const void *data, size_t n,
@@ -685,7 +694,8 @@ void hb_udp_send_event_msg(struct hb_udp *udp, uint8_t peer, const void *data, s
 				   .n = n};
 	int r;
 
-	if (peer >= udp->limits.n_nodes || peer == udp->self || udp->incarnation == 0)
+	if (peer >= udp->limits.n_nodes || peer == udp->self || udp->peer[peer].witness ||
+	    udp->incarnation == 0)
 		return;
 	/* A peer that has not echoed our incarnation yet would drop the message anyway. */
 	msg.to_incarnation = udp->peer[peer].newest.incarnation;
@@ -696,7 +706,7 @@ void hb_udp_send_event_msg(struct hb_udp *udp, uint8_t peer, const void *data, s
 	if (r < 0)
 		return;
 	udp->event_sequence++;
-	send_on_all_links(udp, (size_t)r, node_bit(peer));
+	udp_send_on_all_links(udp, (size_t)r, node_bit(peer));
 }
 
 /*

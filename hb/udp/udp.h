@@ -10,6 +10,7 @@
 #include "hb/internal.h"
 #include "hb/udp/replay_window.h"
 #include "include/hb_bpf.h"
+#include "include/witness_wire.h"
 
 #include <netinet/in.h>
 #include <sys/socket.h>
@@ -71,7 +72,27 @@ struct heartbeat_id {
 	ha_time stamp;
 };
 
+enum udp_fetch_state {
+	FETCH_NONE,
+	FETCH_SENT,
+	FETCH_COMPLETE, /* The whole reply has arrived, and has yet to be returned to the caller. */
+};
+
+/* A peer that lacks the cluster key (docs/design/witness.md). */
+struct udp_witness {
+	struct hb_keys key;
+	ha_time budget_full_at[LINKS_MAX]; /* the rate limit for its heartbeats */
+	bool has_offer;
+	enum udp_fetch_state fetch;
+	struct witness_transfer offer;
+	struct witness_assembly reply;
+	/* Buffers that are too large for the stack. */
+	uint8_t sealed[WITNESS_SEALED_MAX];
+	struct witness_snapshot snapshot;
+};
+
 struct udp_peer {
+	struct udp_witness *witness; /* NULL if the peer has the cluster key */
 	/*
 	 * The peer's newest heartbeat, counting only heartbeats that echo this node's incarnation.
 	 */
@@ -166,6 +187,7 @@ struct hb_udp {
 	struct hb_limits limits;
 	uint8_t self;
 	uint8_t n_links;
+	node_mask witnesses; /* the peers that lack the cluster key */
 	uint64_t timeout_us, late_us;
 	struct hb_keys keys;
 	struct hb_probe_keys probe_keys; /* Derived from `keys`. */
@@ -235,7 +257,27 @@ enum hb_drop_reason udp_receive_probe_reply(struct hb_udp *udp, uint8_t node,
  */
 bool udp_next_probe_reply(struct hb_udp *udp, struct hb_udp_message *ret);
 
+/* ---- hb/udp/udp_witness.c ---- */
+
+/* Returns 0 or -ENOMEM. */
+_must_check_ int udp_create_witnesses(struct hb_udp *udp, const struct hb_udp_config *config);
+void udp_free_witnesses(struct hb_udp *udp);
+void udp_send_witness_heartbeats(struct hb_udp *udp, const struct heartbeat_header *header);
+/* Forgets the prepared offers, so that none is repeated. */
+void udp_discard_offers(struct hb_udp *udp);
+/* Returns whether the datagram is a heartbeat without records, or a chunk of a snapshot. */
+bool udp_may_witness_send(const struct hb_decoded *d);
+/* Counts a new heartbeat against the rate limit. Returns false if it must be dropped. */
+bool udp_admit_witness_heartbeat(struct udp_witness *witness, const struct udp_arrival *a);
+void udp_receive_snapshot_chunk(struct udp_witness *witness, const struct hb_chunk *chunk);
+/* Stores the next complete snapshot in *ret. Returns false if there is none. */
+bool udp_next_snapshot(struct hb_udp *udp, struct hb_udp_message *ret);
+
 /* ---- hb/udp/udp.c ---- */
+
+/* Sends `n` bytes of udp->out to the nodes in `to`, together with the queued probes. */
+void udp_send_on_link(struct hb_udp *udp, uint8_t link, size_t n, node_mask to);
+void udp_send_on_all_links(struct hb_udp *udp, size_t n, node_mask to);
 
 /* An ICMP error that says that a host does not accept datagrams on a port. */
 struct udp_port_rejection {

@@ -13,7 +13,8 @@ void hb_udp_queue_probe(struct hb_udp *udp, uint8_t peer, const struct bpf_probe
 	struct hb_probe_route route = {
 		.cluster_id = udp->limits.cluster_id, .from = udp->self, .to = peer};
 
-	if (peer >= udp->limits.n_nodes || peer == udp->self || probe->incarnation == 0)
+	if (peer >= udp->limits.n_nodes || peer == udp->self || udp->peer[peer].witness ||
+	    probe->incarnation == 0)
 		return;
 	udp_choose_signing_key(udp, now);
 	udp->probe_keys.sign = udp->keys.sign;

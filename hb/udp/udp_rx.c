@@ -13,6 +13,8 @@
  *   window. Only each peer's newest is kept, and these are delivered at a limited rate.
  * - An event message must be addressed to this node's incarnation, and is accepted once.
  * - A probe reply is handled in hb/udp/udp_probe.c.
+ * - A keyless witness must sign with its own key, which is accepted from no other
+ *   address. Its snapshots are handled in hb/udp/udp_witness.c.
  *
  * A datagram that waited in the socket for longer than the heartbeat timeout advances
  * the receive windows but is not delivered. Together with the limit on the datagrams
@@ -228,7 +230,7 @@ static void accept_heartbeat_part(struct hb_udp *udp, struct udp_peer *peer,
 		peer->echo = udp->decoded.heartbeat.header.peer[udp->self];
 	}
 	if (order == RX_NEWER) {
-		if (heartbeat_has_all_records(udp, &udp->decoded.heartbeat))
+		if (peer->witness || heartbeat_has_all_records(udp, &udp->decoded.heartbeat))
 			drop_pending_parts(udp, peer);
 		drop_outdated_unverified_heartbeat(udp, peer, id);
 		peer->newest_stamp = udp->decoded.heartbeat.header.stamp;
@@ -293,7 +295,11 @@ static void receive_verified_heartbeat(struct hb_udp *udp, struct udp_peer *peer
 	case LINK_NEW:
 	default:
 		path->stats.received++;
-		accept_heartbeat_part(udp, peer, a, id);
+		/* The limit follows the replay check, so that a recording cannot use it up. */
+		if (peer->witness && !udp_admit_witness_heartbeat(peer->witness, a))
+			udp->dropped[HB_DROP_RATE]++;
+		else
+			accept_heartbeat_part(udp, peer, a, id);
 	}
 }
 
@@ -404,14 +410,28 @@ static uint8_t find_node_by_source(const struct hb_udp *udp, uint8_t link,
 	return NODE_NONE;
 }
 
+static enum hb_drop_reason decode_arrival(struct hb_udp *udp, const struct udp_arrival *a,
+					  const struct hb_keys *keys)
+{
+	return hb_wire_decode(&(struct hb_datagram){a->data, a->n}, &udp->limits, keys,
+			      &udp->records, &udp->decoded);
+}
+
+static bool may_peer_send(const struct udp_peer *peer, const struct hb_decoded *d)
+{
+	if (peer->witness)
+		return udp_may_witness_send(d);
+	return d->type == HB_MESSAGE_HEARTBEAT || d->type == HB_MESSAGE_EVENTS;
+}
+
 /* Processes a datagram that came from the address of `node`. */
 static enum hb_drop_reason receive_peer_message(struct hb_udp *udp, uint8_t node,
 						const struct udp_arrival *a)
 {
 	struct hb_decoded *d = &udp->decoded;
 	struct udp_peer *peer = &udp->peer[node];
-	enum hb_drop_reason reason = hb_wire_decode(&(struct hb_datagram){a->data, a->n},
-						    &udp->limits, &udp->keys, &udp->records, d);
+	const struct hb_keys *keys = peer->witness ? &peer->witness->key : &udp->keys;
+	enum hb_drop_reason reason = decode_arrival(udp, a, keys);
 
 	/*
 	 * The sender named in the datagram is not the node at this address. It may be our own
@@ -419,7 +439,7 @@ static enum hb_drop_reason receive_peer_message(struct hb_udp *udp, uint8_t node
 	 */
 	if (reason == HB_OK && d->from != node)
 		reason = HB_DROP_SENDER;
-	if (reason == HB_OK && d->type != HB_MESSAGE_HEARTBEAT && d->type != HB_MESSAGE_EVENTS)
+	if (reason == HB_OK && !may_peer_send(peer, d))
 		reason = HB_DROP_FORMAT;
 	if (reason != HB_OK) {
 		peer->path[a->link].stats.drop_reason = reason;
@@ -428,9 +448,28 @@ static enum hb_drop_reason receive_peer_message(struct hb_udp *udp, uint8_t node
 	}
 	if (d->type == HB_MESSAGE_EVENTS)
 		receive_event_msg(udp, peer, a);
+	else if (d->type == HB_MESSAGE_SNAPSHOT)
+		udp_receive_snapshot_chunk(peer->witness, &d->chunk);
 	else
 		receive_heartbeat(udp, peer, a);
 	return HB_OK;
+}
+
+/* Decodes a datagram with the cluster keys, or with the key of the witness that it names. */
+static enum hb_drop_reason decode_from_any_peer(struct hb_udp *udp, const struct udp_arrival *a)
+{
+	enum hb_drop_reason reason = decode_arrival(udp, a, &udp->keys);
+	unsigned int n;
+
+	node_mask_for_each (n, udp->witnesses) {
+		if (reason != HB_DROP_KEY)
+			break;
+		reason = decode_arrival(udp, a, &udp->peer[n].witness->key);
+		/* Reported as a forgery, so that the caller limits the rate of these checks. */
+		if (reason == HB_OK && udp->decoded.from != n)
+			return HB_DROP_HMAC;
+	}
+	return reason;
 }
 
 /*
@@ -447,8 +486,7 @@ static enum hb_drop_reason receive_from_unknown_address(struct hb_udp *udp,
 
 	if (!ha_time_reached(udp->unknown_peer_at, a->now))
 		return HB_DROP_SENDER;
-	reason = hb_wire_decode(&(struct hb_datagram){a->data, a->n}, &udp->limits, &udp->keys,
-				&udp->records, &udp->decoded);
+	reason = decode_from_any_peer(udp, a);
 	if (reason == HB_OK || reason == HB_DROP_HMAC)
 		udp->unknown_peer_at = ha_time_add(a->now, UNKNOWN_PEER_INTERVAL_US);
 	if (reason != HB_OK || udp->decoded.from == udp->self)
@@ -467,8 +505,12 @@ static enum hb_drop_reason dispatch_datagram(struct hb_udp *udp, const struct ud
 
 	if (node == NODE_NONE)
 		return receive_from_unknown_address(udp, a, source);
-	return hb_is_probe_datagram(a->data, a->n) ? udp_receive_probe_reply(udp, node, a)
-						   : receive_peer_message(udp, node, a);
+	if (!hb_is_probe_datagram(a->data, a->n))
+		return receive_peer_message(udp, node, a);
+	/* A former full node at a witness's address may still have the cluster key. */
+	if (udp->peer[node].witness)
+		return HB_DROP_KEY;
+	return udp_receive_probe_reply(udp, node, a);
 }
 
 /*
@@ -686,6 +728,8 @@ int hb_udp_receive(struct hb_udp *udp, ha_time now, struct hb_udp_message *ret)
 	 * sent the newest heartbeat is still making progress (rule K11).
 	 */
 	if (udp_next_probe_reply(udp, ret))
+		return 1;
+	if (udp_next_snapshot(udp, ret))
 		return 1;
 	udp->delivering = false;
 	return 0;

@@ -25,6 +25,7 @@ const char *hb_drop_reason_to_string(enum hb_drop_reason reason)
 		[HB_DROP_FORMAT] = "format",
 		[HB_DROP_STALE] = "stale",
 		[HB_DROP_PROBE] = "probe",
+		[HB_DROP_RATE] = "rate",
 	};
 
 	return reason < HB_DROP_REASON_COUNT_ ? names[reason] : "unknown";

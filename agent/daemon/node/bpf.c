@@ -54,7 +54,13 @@ static int load_bpf_programs(struct bpf_datapath *datapath, uint64_t incarnation
 	kernel->resume_number = number;
 	for (uint8_t n = 0; n < config->n_nodes; n++) {
 		kernel->votes[n] = config->nodes[n].votes;
-		memcpy(kernel->address[n], config->nodes[n].link, sizeof kernel->address[n]);
+		/*
+		 * Without an address, a keyless witness can neither probe nor grant. Its vote still
+		 * counts towards the total, so that the majority stays the same (WT2).
+		 */
+		if (config_runs_daemon(config, n))
+			memcpy(kernel->address[n], config->nodes[n].link,
+			       sizeof kernel->address[n]);
 	}
 	r = hb_keys_load(datapath->ctx->config->key_file, &keys, datapath->problem);
 	if (r < 0)

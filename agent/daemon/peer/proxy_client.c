@@ -49,7 +49,9 @@ static void fill_proxy_settings(const struct daemon_context *ctx, struct proxy_s
 		if (config->nodes[n].removed)
 			continue;
 		memcpy(s->node[n].name, config->nodes[n].name, NAME_SIZE);
-		memcpy(s->node[n].link, config->nodes[n].link, sizeof s->node[n].link);
+		/* The proxy neither connects to nor admits a node that has no address (WT2). */
+		if (config_runs_daemon(config, n))
+			memcpy(s->node[n].link, config->nodes[n].link, sizeof s->node[n].link);
 	}
 }
 

@@ -208,6 +208,14 @@ static void open_remote_session(struct relay *relay, const char *name)
 	}
 }
 
+static bool has_address(const struct proxy_settings *s, uint8_t node)
+{
+	for (uint8_t link = 0; link < s->n_links; link++)
+		if (s->node[node].link[link].ss_family)
+			return true;
+	return false;
+}
+
 static void run_outbound_relay(struct relay *relay)
 {
 	const struct node_proxy *channel = relay->channel;
@@ -230,6 +238,11 @@ static void run_outbound_relay(struct relay *relay)
 	if (node == channel->settings.self) {
 		if (relay_connect_agent(relay, &relay->remote))
 			forward_with_login(relay);
+	} else if (!has_address(&channel->settings, (uint8_t)node)) {
+		relay_send_error(relay, "no-such-node",
+				 "node %s is a witness, which takes no commands from the cluster. "
+				 "Run the command on another node",
+				 name);
 	} else if (is_reader_limit_reached(relay)) {
 		relay_send_error(relay, "busy", "read-only users have too many connections to %s",
 				 name);
