@@ -105,6 +105,11 @@ const json_t *field_get_object(const json_t *object, const char *name);
 json_t *field_find_by_name(const json_t *object, const char *name, const char *wanted);
 /* Returns true if the array `names` contains the string. */
 bool string_array_contains(const json_t *names, const char *name);
+/*
+ * Returns whether an element of the status's "nodes" runs holdfastd, as config_runs_daemon() does.
+ * Only such a node can be asked or commanded.
+ */
+bool status_node_runs_daemon(const json_t *node);
 
 /* Iterates over the array `name` of `object`. The index of `row` is row_i. */
 #define field_each(row, object, name)                                                            \

@@ -140,6 +140,7 @@ ALSO(node, state, .words = "member",
      METRIC("node_member", "Whether a node is a cluster member."))
 FIELD(node, TEXT, mode, .column = "MODE")
 FIELD(node, FLAG, can_host, .label = "Role", .column = "ROLE", .words = "host|witness")
+FIELD(node, FLAG, keyless)
 FIELD(node, NUMBER, votes, .label = "Votes")
 FIELD(node, NUMBER, incarnation,
       METRIC("node_incarnation", "Number of times that holdfastd has started on a node."))

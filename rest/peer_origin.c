@@ -60,6 +60,9 @@ bool peer_origin_build_url(const json_t *status, const char *scheme, const char 
 	const char *port;
 	int size;
 
+	/* A keyless witness runs no API server, and a page from its address must not be trusted. */
+	if (!status_node_runs_daemon(field_find_by_name(status, "nodes", node)))
+		return false;
 	if (n == 0 || n_self == 0)
 		return false;
 	port = name + n + (*host == '[');

@@ -230,6 +230,13 @@ static _Noreturn void fail_with_quorum_needed(const struct request_context *req,
 		  away ? " first" : "", verb);
 }
 
+static bool may_block_config(const struct health_node *node)
+{
+	if (node->removed)
+		return false;
+	return !node->member || (node->config_differs && health_node_runs_daemon(node));
+}
+
 /*
  * Explains why the cluster cannot accept a new configuration now (docs/design/protocol.md, J3, J4
  * and J9).
@@ -246,7 +253,7 @@ static _Noreturn void fail_with_config_not_ready(const struct request_context *r
 			code,
 			"configuration: the nodes and votes cannot change until a majority of the "
 			"nodes is back. Start or reinstall the absent nodes");
-	while (node < end && (node->removed || (node->member && !node->config_differs)))
+	while (node < end && !may_block_config(node))
 		node++;
 	if (node == end)
 		fail_exit(code,
@@ -256,6 +263,11 @@ static _Noreturn void fail_with_config_not_ready(const struct request_context *r
 		fail_exit(code,
 			  "configuration: %s has a different configuration. To compare: holdfast "
 			  "config diff %s",
+			  node->name, node->name);
+	if (node->keyless)
+		fail_exit(code,
+			  "configuration: this change requires witness %s, which is not a member. "
+			  "Start holdfast-witness there, or replace it: holdfast node replace %s",
 			  node->name, node->name);
 	if (info.desired.changes_members)
 		fail_exit(code,
@@ -358,8 +370,14 @@ static void explain_volume_rejection(const struct request_context *req, const st
  * Fails the request with a message that is specific to node commands. Returns normally if there is
  * no such message for the reply code.
  */
-static void explain_node_rejection(const struct command *c, const char *name)
+static void explain_node_rejection(const struct request_context *req, const struct command *c,
+				   const char *name)
 {
+	if (c->code == REPLY_BAD_TARGET && config_is_keyless(req->config, c->target))
+		fail_exit(reply_code_to_string(REPLY_BAD_TARGET),
+			  "%s is a witness, which only votes and takes no commands from the "
+			  "cluster. Manage the service holdfast-witness on that machine instead",
+			  name);
 	if (c->code == REPLY_NOT_CONFIRMED_DOWN)
 		fail_exit(reply_code_to_string(REPLY_NOT_CONFIRMED_DOWN),
 			  "%s was not stopped: the groups could not continue without it, because "
@@ -545,7 +563,7 @@ static _Noreturn void fail_with_rejection_reason(const struct request_context *r
 	if (command_object_type(c) == REQUEST_ON_VOLUME)
 		explain_volume_rejection(req, c, name);
 	if (command_object_type(c) == REQUEST_ON_NODE)
-		explain_node_rejection(c, name);
+		explain_node_rejection(req, c, name);
 	if (code == REPLY_STALE_REPLICA &&
 	    (c->kind == REQUEST_GROUP_MOVE || command_object_type(c) == REQUEST_ON_NODE))
 		explain_switchover_rejection(req, c, name);
@@ -1144,7 +1162,7 @@ static enum command_outcome evaluate_cluster_start_stop(const struct request_con
 		reachable = info.state != PEER_UNKNOWN && info.state != PEER_UNREACHABLE;
 		done = start ? info.state == PEER_MEMBER && info.mode == NODE_MODE_ONLINE
 			     : node_has_left(&info);
-		if (done || (!reachable && n != req->self))
+		if (done || (!reachable && n != req->self) || !config_runs_daemon(req->config, n))
 			continue;
 		outcome = evaluate_node_transition(req, c, n, reason);
 		if (outcome != OUTCOME_RUNNING) {

@@ -58,7 +58,7 @@ static void check_and_report_peer(struct request_context *req, uint8_t node)
 json_t *handle_peer_check(struct request_context *req)
 {
 	for (uint8_t n = 0; n < req->config->n_nodes; n++)
-		if (n != req->self && !req->config->nodes[n].removed)
+		if (n != req->self && config_runs_daemon(req->config, n))
 			check_and_report_peer(req, n);
 	return NULL;
 }

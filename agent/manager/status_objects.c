@@ -215,7 +215,7 @@ json_t *status_node_to_json(const struct request_context *req, size_t index)
 	starved = req->health->nodes[n].reachable && info.connectivity.starved;
 	return status_json(
 		node, .name = config->name, .id = n, .self = n == req->self, .votes = config->votes,
-		.can_host = !config->witness,
+		.can_host = !config->witness, .keyless = config_is_keyless(req->config, n),
 		.addresses = node_addresses_to_json(req->config, config),
 		.status = cut_off ? "Caution"
 				  : node_status_name(&info, are_all_links_up(req->health, n)),
@@ -263,7 +263,7 @@ static bool is_node_known_stopped(const struct request_context *req, uint8_t nod
 static bool is_cluster_state_known(const struct request_context *req)
 {
 	for (uint8_t n = 0; n < req->config->n_nodes && !req->health->quorate; n++)
-		if (!req->config->nodes[n].removed && !is_node_known_stopped(req, n))
+		if (config_runs_daemon(req->config, n) && !is_node_known_stopped(req, n))
 			return false;
 	return true;
 }

@@ -108,9 +108,19 @@ static json_t *finish_call(struct call call)
 	return result ? result : json_pack("{s:s}", "error", "its reply could not be stored");
 }
 
+static json_t *list_daemon_nodes(const json_t *status)
+{
+	json_t *nodes = archive_keep(json_array()), *node;
+
+	field_each (node, status, "nodes")
+		if (status_node_runs_daemon(node) && json_array_append(nodes, node) < 0)
+			(void)check_alloc(NULL);
+	return nodes;
+}
+
 json_t *archive_gather(const json_t *status, const char *method, json_t *parameters)
 {
-	const json_t *nodes = field_get_array(status, "nodes");
+	const json_t *nodes = list_daemon_nodes(status);
 	json_t *results = archive_keep(json_object());
 	struct call calls[PARALLEL_CALLS] = {0};
 	size_t n = json_array_size(nodes), started = 0;

@@ -89,6 +89,12 @@ static void select_node(struct restore *r)
 			     "the backup has no node named %s. Set the host name to one of %s, "
 			     "or use --node",
 			     r->node, names);
+	if (config_is_keyless(r->config, (uint8_t)config_find_node(r->config, r->node)))
+		archive_fail(
+			EXIT_FAILURE, "IsWitness",
+			"node %s is a witness, which must not get the cluster key. Restore "
+			"the other nodes, and then run on one of them: holdfast node replace %s",
+			r->node, r->node);
 	if (!field_equals(r->source, "name", r->node))
 		archive_warn("node %s was not included in the backup, so the files of node %s are "
 			     "used instead. Check the device paths and fencing passwords",
@@ -155,7 +161,7 @@ static void refuse_remote_daemons(const struct config *config)
 	size_t n = 0;
 
 	for (size_t i = 0; (node = config_get_present_node(config, i)); i++)
-		for (uint8_t link = 0; link < node->n_links; link++) {
+		for (uint8_t link = 0; !node->keyless && link < node->n_links; link++) {
 			probes[n].node = node->name;
 			probes[n++].fd = start_probe(node->link[link], config->channel_port);
 		}

@@ -67,7 +67,7 @@ static void print_nodes_to_power_off_or_reboot(struct cli *cli, const json_t *st
 	const json_t *server;
 
 	field_each (server, status, "nodes")
-		if (!field_equals(server, "status", "Offline") &&
+		if (status_node_runs_daemon(server) && !field_equals(server, "status", "Offline") &&
 		    (!only || field_equals(server, "name", only)))
 			text_printf(cli->err, "  node %s will be %s\n",
 				    field_get_string(server, "name"), power);
@@ -131,6 +131,8 @@ static void confirm_disruptive_change(struct cli *cli, const struct cli_args *ar
 
 	if (server && !field_find_by_name(status, "nodes", server))
 		return; /* The agent will report the unknown node. */
+	if (server && !status_node_runs_daemon(field_find_by_name(status, "nodes", server)))
+		return; /* The agent will refuse the command. */
 	if (confirm_print_group_impact(cli, status, server, "leave") == 0 && server &&
 	    !change->power)
 		return;

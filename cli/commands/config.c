@@ -336,6 +336,8 @@ static enum cli_exit diff_against_all_nodes(struct cli *cli, const char *only, c
 
 		if (only ? strcmp(only, server_name) != 0 : field_get_bool(server, "self"))
 			continue;
+		if (!only && !status_node_runs_daemon(server))
+			continue;
 		code = diff_against_node(cli, server_name, local, result);
 		worst = worst == CLI_OK ? code : worst;
 	}

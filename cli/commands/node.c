@@ -100,6 +100,12 @@ static void check_node_removable(struct cli *cli, const json_t *status, const ch
 	if (field_get_bool(server, "self"))
 		cli_fail_exit(cli, CLI_FAILED, "IsThisNode",
 			      "%s cannot remove itself. Run this command on another node", name);
+	/* The cluster cannot stop a witness, and only an absent node can be removed (J8). */
+	if (!status_node_runs_daemon(server) && is_node_reachable_in_status(server))
+		cli_fail_exit(cli, CLI_FAILED, "WitnessInUse",
+			      "witness %s still serves this cluster. First run on %s: "
+			      "holdfast-witness remove %s",
+			      name, name, field_get_string(status, "cluster"));
 	if (!is_node_reachable_in_status(server) && !is_node_confirmed_down(server) &&
 	    !field_equals(server, "state", "left"))
 		cli_fail_exit(

@@ -145,7 +145,8 @@ static int start_or_stop_service(struct compat *c, const char *title)
 	else
 		code = compat_run(c, "node", "start", self, wait);
 	field_each (server, code == CLI_OK ? c->status : NULL, "nodes")
-		if (compat_has_option(c, 'a') || field_equals(server, "name", self))
+		if (status_node_runs_daemon(server) &&
+		    (compat_has_option(c, 'a') || field_equals(server, "name", self)))
 			text_printf(stdout, "%s %s : Command succeeded.\n", title,
 				    field_get_string(server, "name"));
 	return code;

@@ -244,6 +244,8 @@ static void connect_all_nodes(struct transaction *t)
 
 		if (t->n == CONFIG_TXN_NODES_MAX)
 			break;
+		if (!status_node_runs_daemon(server))
+			continue; /* A witness gets its settings from the coordinator (WT8). */
 		t->n++;
 		(void)snprintf(node->name, sizeof node->name, "%s",
 			       field_get_string(server, "name"));

@@ -81,6 +81,7 @@ static size_t start_connecting_to_other_nodes(const char *path, const json_t *st
 			struct candidate *t = &candidates[n];
 
 			if (n == CANDIDATES_MAX || field_get_bool(server, "self") ||
+			    !status_node_runs_daemon(server) ||
 			    is_node_reachable(server) == unreachable)
 				continue;
 			*t = (struct candidate){.name = field_get_string(server, "name")};

@@ -105,3 +105,8 @@ bool string_array_contains(const json_t *names, const char *name)
 			return true;
 	return false;
 }
+
+bool status_node_runs_daemon(const json_t *node)
+{
+	return !field_get_bool(node, "keyless");
+}

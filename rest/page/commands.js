@@ -90,7 +90,9 @@ const monitorFacts = (m, status) => [fact('Type', typeLabel(m.type)), fact('URL'
 
 const runsElsewhere = (group, node) => group?.status === 'Online' && group.current !== node;
 
-function nodeCommands({name, state, status: word, can_host, standby, maintenance}, status) {
+function nodeCommands({name, state, status: word, can_host, keyless, standby, maintenance}, status) {
+	if (keyless)
+		return [];
 	const command = (verb, label, more) => ({title: `${label}: ${name}`, label, path: path('servers', name, verb), ...more});
 	const is = wanted => s => named(s.nodes, name)?.status === wanted;
 	const up = ['Online', 'Caution', 'Online Pending'].includes(word), leave = {scenario: {leave: name}, isDone: is('Offline')};

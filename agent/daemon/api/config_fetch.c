@@ -77,7 +77,7 @@ static uint8_t choose_source_peer(const struct config_txn *txn, ha_time now)
 	for (uint8_t k = 1; k <= txn->ctx->config->n_nodes; k++) {
 		uint8_t n = (uint8_t)((txn->fetch_from + k) % txn->ctx->config->n_nodes);
 
-		if (n == txn->ctx->self)
+		if (n == txn->ctx->self || !config_runs_daemon(txn->ctx->config, n))
 			continue;
 		core_get_peer_info(txn->ctx->core, n, now, &info);
 		if (info.paths && info.config_differs)

@@ -221,7 +221,8 @@ static void check_channel_port_change(const struct daemon_context *ctx,
 
 	for (uint8_t n = 0; n < ctx->config->n_nodes; n++) {
 		core_get_peer_info(ctx->core, n, clock_boottime(), &info);
-		if (n != ctx->self && !ctx->config->nodes[n].removed && info.state != PEER_MEMBER)
+		if (n != ctx->self && config_runs_daemon(ctx->config, n) &&
+		    info.state != PEER_MEMBER)
 			config_report_error(report, 0,
 					    "cluster: channel_port cannot change while %s is "
 					    "unreachable or stopped. Start that node first",

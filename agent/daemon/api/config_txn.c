@@ -992,7 +992,7 @@ static bool all_members_can_apply(const struct api *api, struct varlink_call *ca
 	unsigned int n;
 
 	core_get_self_info(api->ctx->core, clock_boottime(), &self);
-	node_mask_for_each (n, self.view.members) {
+	node_mask_for_each (n, self.view.members & config_get_daemon_nodes(api->ctx->config)) {
 		if (config_txn_node_can_apply(api->ctx, api->config_txn->pending.config, (uint8_t)n,
 					      leave_running, errmsg))
 			continue;

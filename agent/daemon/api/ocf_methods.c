@@ -103,16 +103,13 @@ static json_t *context_to_json(const struct daemon_context *ctx, uint16_t i,
 	struct core_group_info group;
 	struct core_peer_info node;
 	struct core_self_info self;
-	node_mask available, absent = 0;
+	node_mask available, absent;
 	json_t *context;
 
 	core_get_self_info(ctx->core, now, &self);
 	core_get_group_info(ctx->core, g, now, &group);
 	core_get_peer_info(ctx->core, ctx->self, now, &node);
-	for (size_t k = 0; k < config_count_nodes(config); k++)
-		absent |= node_bit(
-			(unsigned int)(config_get_present_node(config, k) - config->nodes));
-	absent &= ~self.view.members;
+	absent = config_get_daemon_nodes(config) & ~self.view.members;
 	/* The instance of an owner for which the cluster waits may continue (G74, L34). */
 	if (group.desired.owner != NODE_NONE)
 		absent &= ~node_bit(group.desired.owner);

@@ -117,7 +117,7 @@ static void run_verification_timers(struct fencing *fencing, ha_time now)
 	if (ha_time_reached(fencing->peers_at, now)) {
 		fencing->peers_at = HA_TIME_NEVER;
 		for (uint8_t n = 0; n < fencing->ctx->config->n_nodes; n++)
-			if (n != fencing->ctx->self)
+			if (n != fencing->ctx->self && !config_is_keyless(fencing->ctx->config, n))
 				update_peer_state(fencing, n, now);
 	}
 	if (ha_time_reached(fencing->settle_at, now))

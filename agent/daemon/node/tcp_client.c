@@ -258,9 +258,11 @@ void tcp_client_update(struct tcp_client *t)
 	const struct config *config = t->ctx->config;
 	ha_time now = clock_boottime();
 	struct core_self_info self;
+	node_mask members;
 
 	core_get_self_info(t->ctx->core, now, &self);
-	update_field(t, &t->settings.members, &self.view.members, sizeof self.view.members);
+	members = self.view.members & config_get_daemon_nodes(config);
+	update_field(t, &t->settings.members, &members, sizeof members);
 	for (uint8_t n = 0; n < config->n_nodes; n++)
 		update_field(t, t->settings.node_name[n], config->nodes[n].name, NAME_SIZE);
 	update_addresses(t, now);

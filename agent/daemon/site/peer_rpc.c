@@ -39,7 +39,8 @@ static json_t *local_addresses_to_json(const struct config *config)
 
 	(void)json_array_append_new(list, json_string(config->site.address));
 	for (uint8_t n = 0; n < config->n_nodes && json_array_size(list) < SITE_ADDRESSES_MAX; n++)
-		if (*config_format_link(&config->nodes[n].link[0], text) &&
+		if (config_runs_daemon(config, n) &&
+		    *config_format_link(&config->nodes[n].link[0], text) &&
 		    strcmp(text, config->site.address) != 0)
 			(void)json_array_append_new(list, json_string(text));
 	return list;

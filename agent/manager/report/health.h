@@ -75,6 +75,8 @@ struct health_node {
 	bool member;
 	/* The node was removed and only its ID remains (docs/design/protocol.md, J8). */
 	bool removed;
+	bool keyless; /* The node runs holdfast-witness on `witness_port`, and not holdfastd. */
+	uint16_t witness_port;
 	bool leaving, has_reboot_lock;
 	/* A node in standby or maintenance mode is assigned no new groups (O7, O8). */
 	bool standby, maintenance;
@@ -429,6 +431,8 @@ bool health_node_has_power(const struct health_node *node);
  */
 bool health_is_planned_absence(const struct health_node *node);
 /* Returns true if every node reports that its cluster service is stopped. */
+/* Like config_runs_daemon(). */
+bool health_node_runs_daemon(const struct health_node *n);
 bool health_all_nodes_stopped(const struct health_input *input);
 void health_check_all_volumes(const struct health_input *input, struct health_report *report);
 /* Returns true if a volume of the group is being created. */

@@ -281,10 +281,15 @@ void health_check_even_split(const struct health_input *input, struct health_rep
 
 /* ---- this node ---- */
 
+bool health_node_runs_daemon(const struct health_node *n)
+{
+	return !n->removed && !n->keyless;
+}
+
 bool health_all_nodes_stopped(const struct health_input *input)
 {
 	for (uint8_t n = 0; n < input->n_nodes; n++)
-		if (!input->nodes[n].removed &&
+		if (health_node_runs_daemon(&input->nodes[n]) &&
 		    (input->nodes[n].state != PEER_LEFT || !input->nodes[n].reachable))
 			return false;
 	return true;
@@ -559,6 +564,66 @@ static void describe_unreachable_node(const struct health_input *input, const st
 				      : "is unreachable");
 }
 
+/*
+ * Explains why a keyless witness is not a member, where the advice differs from that for a node.
+ * Returns false if it does not differ.
+ */
+static bool describe_absent_witness(const struct health_input *input, uint8_t node,
+				    char text[HEALTH_TEXT_SIZE])
+{
+	const struct health_node *n = &input->nodes[node];
+
+	if (n->state == PEER_MISMATCH || (n->reachable && n->config_differs && input->quorate))
+		health_format(text,
+			      "witness %s has other settings than this node\nIf this lasts, add "
+			      "the witness again: holdfast node replace %s",
+			      n->name, n->name);
+	else if (n->one_way || (n->reachable && !node_mask_has(n->receives_from, input->self)))
+		health_format(text,
+			      "witness %s is up, but receives no heartbeats from this node\n"
+			      "Check the network, and the firewall of %s (UDP port %u)",
+			      n->name, n->name, n->witness_port);
+	else if (n->state == PEER_LEFT)
+		health_format(text,
+			      "witness %s has stopped cleanly\n"
+			      "To start it there: systemctl start holdfast-witness",
+			      n->name);
+	else if (n->reachable && n->state == PEER_QUARANTINED)
+		health_format(text,
+			      "witness %s is up, but this node does not count its vote for now\n"
+			      "For the reason: holdfast events",
+			      n->name);
+	else if (n->reachable)
+		return false;
+	else if (n->refused == HB_DROP_KEY || n->refused == HB_DROP_HMAC)
+		health_format(text,
+			      "witness %s does not sign its heartbeats with its witness_key\n"
+			      "If holdfastd still runs there, stop it, and start holdfast-witness",
+			      n->name);
+	else if (n->refused == HB_DROP_ADDRESS)
+		health_format(
+			text,
+			"witness %s sends its heartbeats from %s, which is not its address "
+			"in the configuration\nCheck the routes of %s, and that there is no NAT",
+			n->name, n->unexpected_address, n->name);
+	else if (n->closed && n->firewall)
+		health_format(
+			text,
+			"the firewall of witness %s rejects heartbeats\nOpen UDP port %u there",
+			n->name, n->witness_port);
+	else if (n->closed)
+		health_format(text,
+			      "witness %s is up, but holdfast-witness is not listening on port "
+			      "%u\nTo start it there: systemctl start holdfast-witness",
+			      n->name, n->witness_port);
+	else
+		health_format(text,
+			      "witness %s is unreachable\nCheck that holdfast-witness serves this "
+			      "cluster there, and that UDP port %u is open",
+			      n->name, n->witness_port);
+	return true;
+}
+
 /* Explains why the node is not a member. Leaves `text` unchanged if another check does that. */
 static void describe_non_member(const struct health_input *input, uint8_t node,
 				char text[HEALTH_TEXT_SIZE])
@@ -567,6 +632,8 @@ static void describe_non_member(const struct health_input *input, uint8_t node,
 	node_mask unconnected = get_unconnected_members(input, node);
 	char names[HEALTH_NAMES_SIZE];
 
+	if (n->keyless && describe_absent_witness(input, node, text))
+		return;
 	if (describe_dropped_heartbeats(input, n, text))
 		return;
 	if (n->one_way || (n->reachable && !node_mask_has(n->receives_from, input->self)))
@@ -665,8 +732,11 @@ static void check_config_differs(const struct health_input *input, uint8_t node,
 {
 	const struct health_node *n = &input->nodes[node];
 
-	/* For PEER_MISMATCH, describe_non_member() has already reported the difference. */
-	if (!n->config_differs || n->state == PEER_MISMATCH)
+	/*
+	 * For PEER_MISMATCH, describe_non_member() has already reported the difference. A keyless
+	 * witness has no file to compare, and adopts new settings by itself (WT8).
+	 */
+	if (!n->config_differs || n->state == PEER_MISMATCH || n->keyless)
 		return;
 	if (!is_excluded_by_config(input, node))
 		health_add(report, PROBLEM_CONFIG_DIFFERS, n->name,

@@ -86,7 +86,8 @@ bool health_is_planned(const struct health_input *input, const struct health_pro
 	if (problem->severity <= HEALTH_MAINTENANCE)
 		return problem->severity == HEALTH_MAINTENANCE;
 	for (uint8_t n = 0; !input->elsewhere && n < input->n_nodes; n++)
-		stopped &= input->nodes[n].removed || health_is_planned_absence(&input->nodes[n]);
+		stopped &= !health_node_runs_daemon(&input->nodes[n]) ||
+			   health_is_planned_absence(&input->nodes[n]);
 	return stopped || (group < input->n_groups && input->groups[group].in_maintenance);
 }
 
