@@ -8,7 +8,7 @@
  * agent/core/core.c steps them in a fixed order.
  */
 
-#include "agent/core/quorum/qdisk_state.h"
+#include "agent/core/qdisk_state.h"
 #include "include/core.h"
 
 #include <string.h>

@@ -94,14 +94,21 @@ enum cli_exit cli_run_setup_tool(struct cli *cli, const struct cli_args *args)
 
 enum cli_exit cli_config_ticket(struct cli *cli, const struct cli_args *args)
 {
-	char *argv[5] = {(char *)PROGRAM, (char *)"ticket", NULL};
+	char *argv[4] = {(char *)PROGRAM, (char *)"ticket", NULL};
+	json_t *reply;
 
 	if (cli->host)
 		cli_usage_error(cli, "'%s' reads a local file, so it does not accept --host",
 				cli->command);
 	append_argument(argv, "file", args->arg[0] ? args->arg[0] : CLI_DEFAULT_CONFIG);
-	append_argument(argv, "json", cli->json ? "" : NULL);
-	return tool_run_and_wait(cli, argv);
+	reply = tool_run_and_parse_json(cli, argv, NULL);
+	if (!reply)
+		return CLI_FAILED;
+	if (cli->json)
+		return cli_print_json(cli, reply);
+	fprintf(cli->out, "%s\n", field_get_string(reply, "ticket"));
+	json_decref(reply);
+	return CLI_OK;
 }
 
 /* ---- Generating the cluster key ---- */

@@ -206,13 +206,12 @@ int join_invite_machine(const struct invitation *invitation, struct join_connect
 	if (port != SETUP_PORT)
 		(void)snprintf(suffix, sizeof suffix, "/%u", port);
 	if (r == 0)
-		(void)printf(
-			"\nOn %s, run this as root within 10 minutes:\n\n"
-			"    holdfast join %s%s%s\n\n"
-			"When prompted, enter this code: %s\n\n"
-			"waiting for %s to connect to TCP port %u\n",
-			target, invitation->address, suffix,
-			invitation->witness ? " --witness" : "", code, target, port);
+		(void)printf("\nOn %s, run this as root within 10 minutes:\n\n"
+			     "    holdfast join %s%s%s\n\n"
+			     "When prompted, enter this code: %s\n\n"
+			     "waiting for %s to connect to TCP port %u\n",
+			     target, invitation->address, suffix,
+			     invitation->witness ? " --witness" : "", code, target, port);
 	explicit_bzero(code, sizeof code);
 	(void)fflush(stdout);
 	if (r == 0)

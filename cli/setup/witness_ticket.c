@@ -11,7 +11,6 @@
 #include "lib/util/clock.h"
 #include "lib/util/errmsg.h"
 #include "lib/util/hex.h"
-#include "lib/util/log.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -56,37 +55,50 @@ static int build_ticket(const struct config *config, struct witness_ticket *ret)
 	return 0;
 }
 
-int witness_ticket_main(const struct setup_options *options)
+static int read_ticket_from_config(const char *path, struct witness_ticket *ret,
+				   char errmsg[SETUP_ERRMSG_SIZE])
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
-	const char *path = setup_get_option(options, "file");
-	char text[WITNESS_TICKET_SIZE];
-	struct witness_ticket ticket;
+	char error[CONFIG_BRIEF_SIZE];
 	struct config *config = NULL;
 	int r;
 
-	if (!report || !path)
-		return EX_OSERR;
+	if (!report)
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -ENOMEM, "out of memory");
 	r = config_load(path, &config, report);
-	if (r < 0) {
-		config_report_write(report, path, stderr);
-		return r == -EACCES ? EX_NOPERM : EXIT_FAILURE;
-	}
-	r = build_ticket(config, &ticket);
-	(void)config_free(config);
-	if (r == -ENOENT) {
-		log_err("no node in %s has a witness_key. To add a witness: holdfast node add "
-			"--witness",
-			path);
-		return EXIT_FAILURE;
-	}
 	if (r < 0)
-		return EX_OSERR;
-	witness_encode_ticket(&ticket, text);
-	if (setup_get_option(options, "json"))
-		(void)printf("{\"ticket\":\"%s\"}\n", text);
-	else
-		(void)puts(text);
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "%.200s: %s", path,
+				  config_report_first_error(report, error));
+	r = build_ticket(config, ret);
+	(void)config_free(config);
+	if (r == -ENOENT)
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r,
+				  "no node in %.200s has a witness_key. To add a witness: holdfast "
+				  "node add --witness",
+				  path);
+	if (r < 0)
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "out of memory");
+	return 0;
+}
+
+/* Prints one JSON object with either `ticket` or `error`, for `holdfast config ticket`. */
+int witness_ticket_main(const struct setup_options *options)
+{
+	const char *path = setup_get_option(options, "file");
+	char text[WITNESS_TICKET_SIZE], errmsg[SETUP_ERRMSG_SIZE];
+	struct witness_ticket ticket;
+	json_auto_t *reply = NULL;
+
+	if (!path)
+		return EX_USAGE;
+	if (read_ticket_from_config(path, &ticket, errmsg) < 0) {
+		reply = json_pack("{s:{s:s, s:s}}", "error", "name", "NoTicket", "message", errmsg);
+	} else {
+		witness_encode_ticket(&ticket, text);
+		reply = json_pack("{s:s}", "ticket", text);
+	}
+	if (json_dumpf(reply, stdout, JSON_ENSURE_ASCII) < 0 || fflush(stdout) != 0)
+		return EX_IOERR;
 	return EX_OK;
 }
 

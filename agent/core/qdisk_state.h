@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-#ifndef HF_AGENT_CORE_QUORUM_QDISK_STATE_H
-#define HF_AGENT_CORE_QUORUM_QDISK_STATE_H
+#ifndef HF_AGENT_CORE_QDISK_STATE_H
+#define HF_AGENT_CORE_QDISK_STATE_H
 
 /* The part of the core's state (agent/core/state.h) that belongs to the quorum disk. */
 
