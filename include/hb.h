@@ -265,6 +265,9 @@ enum hb_drop_reason hb_wire_decode(const struct hb_datagram *datagram,
 				   const struct hb_limits *limits, const struct hb_keys *keys,
 				   struct heartbeat_records *records, struct hb_decoded *ret);
 
+/* Returns the id of the key that a datagram claims to be signed with, or 0 if it is too short. */
+uint32_t hb_wire_peek_key_id(const struct hb_datagram *datagram);
+
 /* ---- UDP transport ---- */
 
 struct hb_udp;

@@ -78,6 +78,8 @@ void witness_prepare_reply(uint8_t from, const struct sealed_snapshot *sealed,
 			   struct witness_transfer *ret);
 
 unsigned int witness_count_chunks(const struct witness_transfer *transfer);
+/* Returns the number of chunks in a reply whose sealed snapshot has `n_sealed` bytes. */
+unsigned int witness_count_reply_chunks(uint32_t n_sealed);
 /*
  * Encodes the next chunk and returns the datagram's length. To send the whole transfer once, call
  * it witness_count_chunks() times. Each such round begins with another chunk, so that a path which

@@ -224,6 +224,15 @@ static enum hb_drop_reason check_datagram_header(const struct hb_datagram *d,
 	return ret->cluster_id == limits->cluster_id ? HB_OK : HB_DROP_CLUSTER;
 }
 
+uint32_t hb_wire_peek_key_id(const struct hb_datagram *datagram)
+{
+	struct codec r = codec_reader(datagram->data, datagram->n);
+	struct header header;
+
+	codec_datagram_header(&r, &header);
+	return header.key;
+}
+
 enum hb_drop_reason hb_wire_decode(const struct hb_datagram *datagram,
 				   const struct hb_limits *limits, const struct hb_keys *keys,
 				   struct heartbeat_records *records, struct hb_decoded *ret)

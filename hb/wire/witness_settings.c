@@ -7,6 +7,7 @@
 #include "hb/internal.h"
 #include "include/witness_wire.h"
 #include "lib/util/hex.h"
+#include "lib/util/parse.h"
 
 #include <assert.h>
 #include <ctype.h>
@@ -26,7 +27,7 @@
 #define TICKET_VERSION	 "1:"
 #define TICKET_BYTES_MAX ((WITNESS_TICKET_SIZE - sizeof TICKET_PREFIX TICKET_VERSION) / 2)
 
-/* A name appears in logs and on terminals, so it must consist of visible ASCII characters. */
+/* A name appears in logs, on terminals and in file names. */
 static void codec_name(struct codec *c, char name[NAME_SIZE])
 {
 	uint8_t n = c->is_reader ? 0 : (uint8_t)strnlen(name, NAME_SIZE - 1);
@@ -36,8 +37,7 @@ static void codec_name(struct codec *c, char name[NAME_SIZE])
 	if (c->failed)
 		return;
 	codec_bytes(c, name, n);
-	for (uint8_t i = 0; i < n; i++)
-		codec_validate(c, name[i] > ' ' && name[i] <= '~');
+	codec_validate(c, strnlen(name, NAME_SIZE) == n && parse_object_name(name) >= 0);
 }
 
 static void codec_duration(struct codec *c, uint64_t *us, uint64_t max_us)

@@ -108,6 +108,11 @@ unsigned int witness_count_chunks(const struct witness_transfer *transfer)
 	return count_chunks(transfer->size);
 }
 
+unsigned int witness_count_reply_chunks(uint32_t n_sealed)
+{
+	return count_chunks(SNAPSHOT_ID_BYTES + n_sealed);
+}
+
 /*
  * Returns the index of the chunk that is the `sent`th to be sent. Each round begins about a third
  * of the transfer later than the previous one, and the rounds begin at every chunk in turn.
