@@ -94,7 +94,7 @@ CLI      := cli cli/commands cli/render cli/service cli/service/messages
 TOOL     := cli/tool cli/service/node cli/service/observer cli/simulate cli/archive
 MODULES  := $(addprefix lib/,collect ipc net proc proxy site startup status store util varlink) $(CONFIG) $(RESOURCE) \
             $(CORE) $(DAEMON) $(MANAGER) $(DRIVERS) $(HELPERS) $(HB) $(DISK) disk/volume fence/agents fence/run \
-            $(CLI) $(TOOL) cli/compat cli/setup rest
+            $(CLI) $(TOOL) cli/compat cli/setup rest witness
 sources   = $(filter-out $(if $(NO_MODBUS),%modbus.c),$(wildcard $(1)))
 module_src = $(filter-out $(1)/main.c $(1)/main_%.c,$(call sources,$(1)/*.c))
 module_obj = $(patsubst %.c,$(B)/obj/%.o,$(call module_src,$(1)))
@@ -173,7 +173,7 @@ $(B)/lib/libipc.a: $(B)/obj/agent/work_form.o
 PROGRAMS := $(addprefix $(B)/bin/,holdfastd holdfast \
               $(addprefix holdfast-,work https once manager ocf channel tcp site etcd tool import connections shutdown nfs postgres \
                 replication-redis replication-mariadb hook-mariadb \
-                bgp setup compat rest clients disk volume drbd) \
+                bgp setup compat rest clients disk volume drbd witness) \
               $(patsubst fence/agents/main_%.c,fence_holdfast_%,$(call sources,fence/agents/main_*.c)) \
               $(if $(wildcard tests/sim/main.c),holdfast-sim))
 all: $(PROGRAMS) ##! build the programs (default), into build/bin
@@ -220,6 +220,8 @@ own_link = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -
             -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(1)
 $(B)/bin/holdfast-rest: $(B)/obj/rest/main.o $(call lib,rest lib/config lib/varlink lib/proc lib/events lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libconfig jansson) $(REST_LIBS))
+$(B)/bin/holdfast-witness: $(B)/obj/witness/main.o $(call lib,witness hb/udp hb/wire lib/store $(CORE) lib/util)
+	$(call own_link,$(call pkg,--libs jansson nettle) -pthread)
 $(B)/bin/holdfast-replication-%: agent/drivers/ocf/holdfast-replication-%
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
 $(B)/bin/holdfast-hook-%: agent/drivers/ocf/holdfast-hook-%

@@ -103,6 +103,13 @@ check-fence: $(FENCE_TESTS) ## test the fence agents against device simulators a
 	$(needs) check
 	$(call pytest,-n 8 tests/fence)
 
+$(B)/test/witness-pairs: $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/witness/*.c)) $(call lib,hb/wire lib/store $(CORE) lib/util)
+	$(call own_link,$(call pkg,--libs jansson nettle))
+check-witness: $(B)/bin/holdfast-witness $(B)/bin/holdfast $(B)/test/witness-pairs ## the witness service with simulated pairs
+	$(needs) check
+	$(call pytest,-n $(JOBS) tests/witness)
+.PHONY: check-witness
+
 check-rest: $(PROGRAMS) ## the API server on three nodes: documented examples, invalid and hostile clients (root)
 	$(needs) check
 	$(needs) tools page || [ $$? = 75 ]
@@ -219,7 +226,7 @@ $(PROGRAMS): $(B)/obj/tests/sanitizers/options.o
 ALL_LDFLAGS += $(if $(findstring clang,$(CC)),,-static-libasan -static-libubsan)
 endif
 build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim $(B)/test/ocf-sim
-build-tests: $(COMPAT_TESTS)
+build-tests: $(COMPAT_TESTS) $(B)/test/witness-pairs
 
 .PHONY: state-schema
 .PHONY: check-nfs

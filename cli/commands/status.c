@@ -3,10 +3,14 @@
 #include "cli/cli.h"
 
 #include "cli/call.h"
+#include "cli/commands/config.h"
 #include "cli/render/render.h"
 #include "cli/text.h"
+#include "include/ipc/witness.h"
 #include "lib/util/clock.h"
+#include "lib/util/program.h"
 
+#include <errno.h>
 #include <string.h>
 #include <time.h>
 
@@ -281,9 +285,42 @@ static enum cli_exit print_status_view(struct cli *cli, const struct cli_args *a
 	return health_to_exit_code(status);
 }
 
+/* Returns whether this machine has a witness, and is not itself a node of any cluster. */
+static bool is_only_a_witness(const struct cli *cli)
+{
+	const char *state_dir = getenv(WITNESS_STATE_DIR_VARIABLE);
+
+	if (cli->host || strcmp(cli->socket, VARLINK_SOCKET_PATH) != 0)
+		return false;
+	if (access(cli->socket, F_OK) >= 0 || errno != ENOENT)
+		return false;
+	if (access(CLI_DEFAULT_CONFIG, F_OK) >= 0 || errno != ENOENT)
+		return false;
+	return access(state_dir ? state_dir : WITNESS_STATE_DIR, F_OK) >= 0;
+}
+
+static enum cli_exit print_witness_status(struct cli *cli, const struct cli_args *)
+{
+	char *argv[] = {(char *)WITNESS_PROGRAM, (char *)"status", NULL, NULL};
+	char reason[PROGRAM_REASON_SIZE];
+	int r;
+
+	if (cli->json)
+		argv[2] = (char *)"--json";
+	(void)fflush(NULL);
+	r = program_run_and_wait(argv, STDIN_FILENO, fileno(cli->out), fileno(cli->err));
+	if (r < 0)
+		return cli_report_error(cli, CLI_NO_AGENT, "NoTool", "cannot run %s: %s",
+					WITNESS_PROGRAM, program_strerror(r, reason));
+	return (enum cli_exit)r;
+}
+
 enum cli_exit cli_show_status(struct cli *cli, const struct cli_args *args)
 {
-	(void)parse_view_option(cli, args); /* Report usage errors before --watch starts. */
+	const struct view_option *view = parse_view_option(cli, args); /* before --watch starts */
+
+	if (view == &views[0] && !args->arg[0] && is_only_a_witness(cli))
+		return cli_show_once_or_periodically(cli, args, print_witness_status);
 	return cli_show_once_or_periodically(cli, args, print_status_view);
 }
 

@@ -1,0 +1,183 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_WITNESS_SERVICE_H
+#define HF_WITNESS_SERVICE_H
+
+/*
+ * The running witness service (docs/design/witness-service.md): one event loop, and one core for
+ * each cluster. Only the event loop uses these types.
+ */
+
+#include "hb/udp/replay_window.h"
+#include "lib/util/log.h"
+#include "witness/budget.h"
+#include "witness/sockets.h"
+#include "witness/writer.h"
+
+#include <jansson.h>
+
+#define WITNESS_CLUSTERS_MAX 1024
+/* Two, because the old and the new coordinator may both be offering. */
+#define WITNESS_ASSEMBLIES 2
+
+/* One link to a data node. */
+struct witness_path {
+	struct rx_position verified, unverified; /* the newest heartbeat of each kind */
+	bool has_route;
+	struct witness_route route;
+	int fd;		  /* With a route: its connected socket, or -1 for the shared one. */
+	ha_time heard_at; /* when a current heartbeat last came by the route */
+};
+
+/* A data node from which an authentic heartbeat has arrived. */
+struct witness_node_state {
+	struct witness_path paths[LINKS_MAX];
+	struct heartbeat_header newest; /* the newest verified heartbeat */
+	uint64_t reused_incarnation;	/* Two runs of the daemon have had this incarnation. */
+	ha_time heard_at;		/* when `newest` arrived */
+};
+
+struct witness_incoming_offer {
+	struct witness_assembly *assembly; /* NULL if the entry is unused */
+	uint8_t node;
+	ha_time updated_at;
+};
+
+enum witness_budget {
+	BUDGET_HEARTBEATS_IN,
+	BUDGET_HEARTBEATS_OUT,
+	BUDGET_CHUNKS_IN,
+	BUDGET_CHUNKS_OUT,
+	BUDGET_UNKNOWN_PEERS, /* datagrams to addresses from which no current heartbeat has come */
+	BUDGET_OFFERS,
+	BUDGET_NEW_ROUTES,
+	BUDGET_WRITES,
+	BUDGET_COUNT_
+};
+
+struct witness_cluster {
+	struct witness_service *service;
+	char id[WITNESS_ID_SIZE];
+	int error; /* Why the state file could not be loaded, as -errno. There is no core then. */
+	struct core *core;
+	bool has_left;	  /* The core has finished, and is not stepped any more. */
+	bool is_removed;  /* The cluster is freed when its write has finished. */
+	ha_time deadline; /* for witness_cluster_run_timers() */
+
+	struct witness_ticket ticket; /* with the core's present settings */
+	struct hb_keys key;
+	struct hb_limits limits;
+
+	struct witness_node_state *nodes[NODES_MAX];
+	unsigned int n_sockets;
+	struct heartbeat_header sent; /* the newest heartbeat; its incarnation is 0 if none */
+
+	uint8_t *sealed; /* the snapshot of the core's label */
+	uint32_t n_sealed;
+	uint32_t n_chunks_sent;
+	struct witness_incoming_offer offers[WITNESS_ASSEMBLIES];
+
+	struct witness_write *delayed_write; /* waits for BUDGET_WRITES */
+	bool is_writing;		     /* The writer has a write of this cluster. */
+	/* A write that could not be prepared. The core learns of that in the next round. */
+	uint64_t failed_generation;
+
+	struct budget budgets[BUDGET_COUNT_];
+	uint64_t n_throttled; /* how often a budget was exhausted */
+	struct log_ratelimit log_limit;
+};
+
+/* Large buffers that all clusters share. Each is valid only during one call. */
+struct witness_scratch {
+	struct witness_datagram datagrams[WITNESS_RECEIVE_BATCH];
+	struct heartbeat_records records;
+	struct hb_decoded decoded;
+	struct core_actions actions;
+	struct witness_file file;
+	uint8_t file_bytes[WITNESS_FILE_MAX];
+	struct witness_transfer reply;
+	struct witness_assembly small_offer;
+};
+
+struct witness_service {
+	ha_time now;
+	uint16_t port;
+	int epoll_fd, shared_fd, control_fd, signal_fd;
+	struct witness_writer *writer;
+	struct notify *notify;
+	struct witness_scratch *scratch;
+	bool is_stopping;
+	ha_time stop_at; /* While stopping: when the service no longer waits for the cores. */
+	ha_time housekeeping_at;
+	uint64_t n_rejected; /* datagrams that were not authentic for any cluster */
+	unsigned int n_clusters;
+	struct witness_cluster *clusters[WITNESS_CLUSTERS_MAX];
+};
+
+/* ---- witness/service.c ---- */
+
+/* Runs the service in the state directory until SIGTERM or SIGINT. Returns 0 or -errno. */
+_must_check_ int witness_service_run(const struct sockaddr_storage *address, uint16_t port);
+/*
+ * Begins to serve the cluster whose state file has these bytes, unless it is served already.
+ * Returns 0, -EBUSY if the call must be repeated, or another -errno.
+ */
+_must_check_ int witness_service_load(struct witness_service *service, const char *id,
+				      const uint8_t *data, size_t n);
+void witness_service_unload(struct witness_service *service, const char *id);
+/* Makes the event loop read from `fd` until the descriptor is closed. */
+_must_check_ int witness_service_watch(struct witness_service *service, int fd);
+
+/* ---- witness/cluster.c ---- */
+
+/* Creates the core from the bytes of a state file. Returns 0 or -errno. */
+_must_check_ int witness_cluster_start(struct witness_cluster *cluster, const uint8_t *data,
+				       size_t n);
+/* Frees everything that the cluster holds, but not the cluster itself. */
+void witness_cluster_stop(struct witness_cluster *cluster);
+bool witness_cluster_is_running(const struct witness_cluster *cluster);
+void witness_cluster_step(struct witness_cluster *cluster, const struct core_event *event);
+void witness_cluster_run_timers(struct witness_cluster *cluster);
+void witness_cluster_finish_write(struct witness_cluster *cluster, const struct witness_write *job);
+/* Must follow each creation or replacement of the core. */
+void witness_cluster_adopt_core(struct witness_cluster *cluster);
+/* Spends `n` tokens of a budget. If the result is false, the caller drops the work. */
+bool witness_cluster_spend(struct witness_cluster *cluster, enum witness_budget budget, uint32_t n);
+/* Spends `n` tokens for work that has been done, even if the budget goes into debt. */
+void witness_cluster_charge(struct witness_cluster *cluster, enum witness_budget budget,
+			    uint32_t n);
+/* Logs a line with the cluster's id, within the cluster's own rate limit. */
+void witness_cluster_log(struct witness_cluster *cluster, enum log_level level, const char *format,
+			 ...) __attribute__((format(printf, 3, 4)));
+
+/* ---- witness/heartbeats.c ---- */
+
+void witness_heartbeats_receive(struct witness_cluster *cluster, const struct hb_decoded *decoded,
+				const struct witness_datagram *datagram);
+/* Sends the core's heartbeat by every known route. */
+void witness_heartbeats_send(struct witness_cluster *cluster);
+/* Returns the path of `node` that has this route, or NULL. */
+const struct witness_path *witness_heartbeats_find_path(const struct witness_cluster *cluster,
+							uint8_t node,
+							const struct witness_route *route);
+/* Returns the socket for sending on `path`, which may be NULL for an unknown address. */
+int witness_heartbeats_get_socket(const struct witness_cluster *cluster,
+				  const struct witness_path *path);
+void witness_heartbeats_expire_routes(struct witness_cluster *cluster);
+void witness_heartbeats_forget_node(struct witness_cluster *cluster, uint8_t node);
+
+/* ---- witness/snapshots.c ---- */
+
+void witness_snapshots_receive_offer(struct witness_cluster *cluster,
+				     const struct hb_decoded *decoded,
+				     const struct witness_route *route);
+void witness_snapshots_answer_fetch(struct witness_cluster *cluster, uint8_t node,
+				    const struct witness_route *route);
+/* Frees the incomplete offers whose newest chunk has arrived before `before`. */
+void witness_snapshots_discard_offers(struct witness_cluster *cluster, ha_time before);
+
+/* ---- witness/report.c ---- */
+
+/* Returns the result of `holdfast-witness status --json`, or NULL if memory is short. */
+json_t *witness_report_status(const struct witness_service *service);
+
+#endif

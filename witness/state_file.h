@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_WITNESS_STATE_FILE_H
+#define HF_WITNESS_STATE_FILE_H
+
+/*
+ * The state directory of the witness service. It has one subdirectory for each cluster, whose name
+ * is the cluster's id, with one state file. All paths are relative to the state directory, which is
+ * the working directory of the process.
+ */
+
+#include "include/ipc/witness.h"
+#include "include/witness_wire.h"
+
+#include <dirent.h>
+
+#define WITNESS_FILE_MAX (4096 + WITNESS_SEALED_MAX + 8192)
+
+/* An id is the cluster's name, a dot and the key id, because two clusters may have one name. */
+#define WITNESS_ID_SIZE (NAME_SIZE + 9)
+
+/* The contents of a state file. */
+struct witness_file {
+	struct witness_ticket ticket; /* with the newest settings */
+	bool has_state;		      /* False until the cluster's core has run. */
+	struct snapshot_label label;
+	const uint8_t *sealed; /* After decoding, points into the file's bytes. */
+	uint32_t n_sealed;
+	struct durable_state durable;
+};
+
+/* Returns the length, or -EMSGSIZE. */
+_must_check_ int witness_file_encode(const struct witness_file *file,
+				     uint8_t out[WITNESS_FILE_MAX]);
+/* Returns 0, -EBADMSG for a damaged file, or -EPROTONOSUPPORT if a newer version wrote it. */
+_must_check_ int witness_file_decode(const uint8_t *data, size_t n, struct witness_file *ret);
+
+void witness_file_format_id(const struct witness_ticket *ticket, char ret[WITNESS_ID_SIZE]);
+bool witness_file_is_id(const char *text);
+
+/* The following functions may block on the disk. They return 0 or -errno. */
+
+/* Reads the state file of a cluster. The caller frees *ret_data. */
+_must_check_ int witness_file_read(const char *id, char **ret_data, size_t *ret_n);
+/* Replaces the state file atomically and durably. Fails if the cluster has been removed. */
+_must_check_ int witness_file_write(const char *id, const uint8_t *data, size_t n);
+/* Creates the cluster's directory if necessary. An existing state file is kept as a backup. */
+_must_check_ int witness_file_create(const char *id, const uint8_t *data, size_t n);
+/* Deletes the cluster's directory. */
+_must_check_ int witness_file_remove(const char *id);
+
+struct witness_id_list {
+	struct dirent **entries; /* sorted; d_name is the id */
+	int n;
+};
+_must_check_ int witness_file_list_ids(struct witness_id_list *ret);
+void witness_id_list_done(struct witness_id_list *list);
+
+/*
+ * Makes `path` the working directory, and with `create` creates it first. A process of root then
+ * continues as the directory's owner, so that it leaves no files that the service cannot replace,
+ * and so that the service's account gains nothing by planting a symbolic link.
+ */
+_must_check_ int witness_enter_state_dir(const char *path, bool create);
+
+#endif
