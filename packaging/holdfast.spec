@@ -86,13 +86,13 @@ if [ "$(id -u)" = 0 ]; then
 fi
 
 %post
-systemd-sysusers holdfast.conf || :
+systemd-sysusers holdfast.conf holdfast-witness.conf || :
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || :
 
 %preun
 if [ $1 -eq 0 ]; then
 	%{libexec}/remove-node || exit 1
-	[ ! -d /run/systemd/system ] || systemctl disable --now holdfast.service holdfast-nfs.service holdfast-shutdown.service || :
+	[ ! -d /run/systemd/system ] || systemctl disable --now holdfast.service holdfast-nfs.service holdfast-shutdown.service holdfast-witness.service || :
 	/usr/sbin/holdfastd --ebpf-detach || :
 	%{libexec}/holdfast-selinux remove || :
 fi
@@ -124,11 +124,13 @@ systemd-sysusers holdfast-rest.conf || :
 %{_unitdir}/holdfast-reboot.*
 %{_unitdir}/holdfast-shutdown.service
 %{_unitdir}/holdfast-verify.*
+%{_unitdir}/holdfast-witness.service
 %{_unitdir}/*.d/holdfast-shutdown.conf
 %{_unitdir}/holdfast.service
 /usr/bin/holdfast
 /usr/sbin/holdfastd
 /usr/sbin/holdfast-ocf
+/usr/sbin/holdfast-witness
 /usr/sbin/fence_holdfast_[!m]*
 %dir %{libexec}
 %{libexec}/holdfast-channel
@@ -146,20 +148,25 @@ systemd-sysusers holdfast-rest.conf || :
 /usr/lib/NetworkManager/dispatcher.d/pre-down.d/50-holdfast
 /usr/lib/firewalld/services/*.xml
 /usr/lib/sysusers.d/holdfast.conf
+/usr/lib/sysusers.d/holdfast-witness.conf
 /usr/lib/udev/rules.d/*
 /usr/share/bash-completion/completions/holdfast
+/usr/share/bash-completion/completions/holdfast-witness
 /usr/share/ansible/roles/holdfast
 /usr/share/doc/holdfast
 /usr/share/fish/vendor_completions.d/holdfast.fish
+/usr/share/fish/vendor_completions.d/holdfast-witness.fish
 /usr/share/man/man5/holdfast-profile.5*
 /usr/share/man/man5/holdfast.conf.5*
 /usr/share/man/man7/*
 /usr/share/man/man8/fence_holdfast_[!m]*
 /usr/share/man/man8/holdfast-manager.8*
 /usr/share/man/man8/holdfast-ocf.8*
+/usr/share/man/man8/holdfast-witness.8*
 /usr/share/man/man8/holdfast.8*
 /usr/share/man/man8/holdfastd.8*
 /usr/share/zsh/site-functions/_holdfast
+/usr/share/zsh/site-functions/_holdfast-witness
 
 %files rest
 %config(noreplace) /etc/pam.d/holdfast-rest
