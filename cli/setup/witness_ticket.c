@@ -6,6 +6,7 @@
 #include "cli/setup/internal.h"
 
 #include "include/config.h"
+#include "include/config_values.h"
 #include "include/witness_wire.h"
 #include "lib/util/address.h"
 #include "lib/util/clock.h"
