@@ -36,6 +36,8 @@ BIN = os.path.join(BUILD, 'bin')
 # Other users must be able to read the test files, regardless of the caller's umask.
 os.umask(0o022)
 PORT = 7777
+# holdfast-witness must work without privileges.
+AS_NOBODY = 'setpriv', '--reuid=65534', '--regid=65534', '--clear-groups'
 VIP = '10.90.0.200'
 VIP6 = 'fd90::200'
 EXIT_HOT_RESTART = 79
@@ -393,9 +395,12 @@ class Cluster:
         extra='',
         more='',
         agent='',
+        keyless=False,
     ):
+        """With `keyless`, the witnesses run holdfast-witness instead of holdfastd (needs root)."""
         self.names = [f'{self.STEM}{i + 1}' for i in range(nodes)]
         self.witnesses = set(witnesses)
+        self.witness_keys = {n: os.urandom(32).hex() for n in witnesses if keyless}
         self.links = links
         self.prefix = f'hf{os.getpid()}-{next(cluster_numbers)}-'
         self.dir = tempfile.mkdtemp(prefix='hf-', dir='/tmp')
@@ -419,6 +424,11 @@ class Cluster:
         self.probe = build_helper('probe')
         crash_recorder()
         open_clusters.append(self)
+
+    @property
+    def daemons(self):
+        """The nodes that run holdfastd. Only they have a status and take commands."""
+        return [n for n in self.names if n not in self.witness_keys]
 
     # ---- Setup ----
     def ns(self, name):
@@ -523,7 +533,7 @@ class Cluster:
             entries.append(
                 f'{{ name = "{n}"; links = [ {links} '
                 f'];{" witness = true;" if n in self.witnesses else ""} '
-                f'{self.more_of_node(n)} }}'
+                f'{self.witness_key_setting(n)}{self.more_of_node(n)} }}'
             )
         # If no detection time is given, the default applies.
         timing = f'detection_time = "{self.detection}";' if self.detection else ''
@@ -534,6 +544,9 @@ nodes = ( {', '.join(entries)} );
 groups = {self.groups or self.default_groups()};
 {self.more}
 '''
+
+    def witness_key_setting(self, node):
+        return f'witness_key = "{self.witness_keys[node]}"; ' if node in self.witness_keys else ''
 
     def more_of_node(self, node):
         """Returns additional configuration keys for the node. Subclasses override this."""
@@ -555,8 +568,10 @@ groups = {self.groups or self.default_groups()};
             execs.secrets |= {
                 word: 'the cluster key' for word in f.read().split() if len(word) >= 32
             }
-        for n in self.names:
+        execs.secrets |= {key.encode(): 'a witness key' for key in self.witness_keys.values()}
+        for n in self.daemons:
             self.write_config(n)
+        for n in self.names:
             self.start_responder(n)
         if os.environ.get('TROUBLE') and not self.exempt_from_manager_faults:
             self.manager_killer = ManagerFaultInjector(self, int(os.environ['TROUBLE']))
@@ -570,7 +585,29 @@ groups = {self.groups or self.default_groups()};
             node, [self.probe, 'respond', node, str(PORT)], f'{node}.responder'
         )
 
+    def witness_command(self, node, *args):
+        """Returns the command line of holdfast-witness, whose user owns only its state."""
+        program, state = f'{self.dir}/holdfast-witness', f'{self.dir}/{node}/state'
+        if not os.path.exists(program):
+            self.for_all('holdfast-witness')
+        os.makedirs(state, exist_ok=True)
+        os.chown(state, 65534, 65534)
+        return [*AS_NOBODY, program, '--state-dir', state, *args]
+
+    def ticket(self, node):
+        """Returns the ticket for the witness in the configuration of `node`."""
+        return self.cli(node, 'config', 'ticket', f'{self.dir}/{node}/conf').stdout
+
+    def start_witness(self, node):
+        """Before the first start, the witness gets its ticket from the first node."""
+        if not os.path.exists(f'{self.dir}/{node}/state'):
+            sh(*self.witness_command(node, 'add'), input=self.ticket(self.daemons[0]))
+        self.agents[node] = self.spawn(node, self.witness_command(node, 'run'), f'{node}.log')
+
     def start(self, node, programs=None):
+        if node in self.witness_keys:
+            self.start_witness(node)
+            return
         programs = programs or self.programs.get(node, BIN)
         # `ip netns exec` remounts /sys, which hides the cgroup hierarchy. The emulated watchdogs of
         # other tests are FUSE mounts, which would be leaks of an isolated service (K24).
@@ -979,7 +1016,7 @@ groups = {self.groups or self.default_groups()};
 
     def wait_forwarding(self):
         """Waits until every node can forward commands to every node."""
-        for a, b in itertools.product(self.names, repeat=2):
+        for a, b in itertools.product(self.daemons, repeat=2):
             self.wait(
                 f'{a} to reach {b}',
                 lambda a=a, b=b: self.cli(a, '-H', b, 'group', 'list', check=False).returncode == 0,
@@ -1033,7 +1070,7 @@ groups = {self.groups or self.default_groups()};
     def wait_stable(self):
         """Waits until all nodes are in one view and the group is online. Returns the owner."""
         owner = self.wait_owner()
-        for n in self.names:
+        for n in self.daemons:
             self.wait_members(n, self.names)
         return owner
 
@@ -1063,7 +1100,7 @@ groups = {self.groups or self.default_groups()};
                 d.get('verification') != 'unverified' for d in devices
             )
 
-        for n in self.names:
+        for n in self.daemons:
             self.wait(f'{n} to verify the fence devices', lambda n=n: judged(n))
 
     def memory_kb(self, node):

@@ -121,7 +121,7 @@ class VolumeCluster(Cluster):
 
 def start_cluster(c):
     c.up()
-    for n in c.names:
+    for n in c.daemons:
         c.wait_members(n, c.names)
 
 
