@@ -66,6 +66,8 @@ enum cli_exit cli_run_setup_tool(struct cli *cli, const struct cli_args *args)
 	char *argv[CLI_OPTIONS_MAX + 5] = {(char *)PROGRAM, (char *)args->userdata};
 	bool adds = strcmp(args->userdata, "add") == 0;
 	bool asks = !adds && strcmp(args->userdata, "replace") != 0;
+	bool joins_as_witness =
+		strcmp(args->userdata, "join") == 0 && cli_has_option(args, "witness");
 	enum cli_exit code;
 
 	if (cli->host || cli->json)
@@ -86,8 +88,7 @@ enum cli_exit cli_run_setup_tool(struct cli *cli, const struct cli_args *args)
 				cli->command);
 	code = tool_run_and_wait(cli, argv);
 	/* Without systemd the daemon has not been started, and a witness has no daemon. */
-	if (code != CLI_OK || adds || cli_has_option(args, "witness") ||
-	    access("/run/systemd/system", F_OK) < 0)
+	if (code != CLI_OK || adds || joins_as_witness || access("/run/systemd/system", F_OK) < 0)
 		return code;
 	return show_status_when_healthy(cli);
 }

@@ -23,7 +23,7 @@ def witness_key(c):
 
 
 def served_clusters(c):
-    reply = c.run('n3', 'holdfast-witness status --json || true')
+    reply = c.wait_for('n3', 'holdfast-witness status --json | grep .')
     return [cluster['name'] for cluster in json.loads(reply)['clusters']]
 
 
@@ -66,7 +66,7 @@ def test_addition(use_cluster):
 
     guide = Guide(c, 'witness.md')
     join(c, guide.custom(), 'n3', guide.custom())
-    assert 'front' in guide.through('Check the witness') + c.run('n3', 'holdfast-witness status')
+    assert 'front' in guide.through('Check the witness')
     c.wait_healthy()
     assert served_clusters(c) == ['front'] and starts(c, 'n1') == before
     check_has_no_secret(c, 'n3')
