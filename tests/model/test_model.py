@@ -32,6 +32,7 @@ MODELS = {
     'h_': 'parking_pair.pml',
     'n_': 'voters.pml',
     'm_': 'manual.pml',
+    'y_': 'witness.pml',
 }
 
 # Maps the name of each model configuration to its preprocessor definitions. HOSTS is the mask of
@@ -94,6 +95,11 @@ CONFIGURATIONS = {
     'n_restart': 'RESTARTS=1',
     'n_lost': 'LOSSES=1',
     'm_pair': 'WRITES=7',
+    'y_crash': 'CRASHES=1',
+    'y_late': 'LATE',
+    'y_loss': 'LOSES=1 OFFERS=2',
+    'y_reset': 'LOSES=1 RESET LATE OFFERS=2',
+    'y_config': 'CONFIG',
 }
 # Configurations with larger bounds, which are checked only with FULL=1. They need up to 7 GB each.
 FULL_CONFIGURATIONS = {
@@ -177,6 +183,14 @@ MUTANTS = {
     'm_remembers_view': '',
     'm_absent_is_left': '',
     'm_trusts_own_data': '',
+    'y_any_base': '',
+    'y_any_number': 'LATE',
+    'y_any_incarnation': 'LOSES=1 RESET LATE OFFERS=2',
+    'y_not_merged': '',
+    'y_memory': 'CRASHES=1',
+    'y_writers_mark': 'LOSES=1 RESET OFFERS=2',
+    'y_old_member': 'LOSES=1 RESET OFFERS=2',
+    'y_old_config': 'CONFIG',
     'f_with_head': '',
     'f_with_kept': '',
     'f_waive_without': 'LEAVE',
