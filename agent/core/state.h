@@ -1221,6 +1221,8 @@ struct core_witness_state {
 	ha_time spent_at;
 	bool implausible;      /* The witness's last heartbeat has exceeded the allowance. */
 	ha_time waiting_since; /* Since then the data nodes have waited for the witness, or ZERO. */
+	ha_time settled_since; /* Since then they have waited for nothing, or ZERO. */
+	uint64_t waited_us;    /* the balance of the earlier periods of both kinds */
 	/* The last time for which the witness was left out; ZERO: that time is over (WT13). */
 	ha_time penalized_at, penalty_until;
 	uint64_t penalty_us;

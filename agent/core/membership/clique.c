@@ -22,9 +22,11 @@ struct clique_search {
  */
 static uint64_t score_node_set(const struct clique_search *s, node_mask mask)
 {
-	uint64_t groups = 0, hosts = 0, votes = votes_sum(s->c, mask);
+	uint64_t groups = 0, hosts = 0, votes;
 	unsigned int n;
 
+	/* A witness with many votes could otherwise expel a data node by a false report (WT10). */
+	votes = votes_sum(s->c, mask & ~s->c->membership.keyless);
 	node_mask_for_each (n, mask) {
 		groups += s->in->groups[n];
 		hosts += s->c->cfg.nodes[n].hosts;

@@ -106,7 +106,7 @@ static void copy_reports(const struct core *c, const struct heartbeat_header *cl
 		.proposed = claimed->proposed,
 		.agreed = claimed->agreed,
 		.lease_us = smaller_of(claimed->lease_us, local_hb(c)->lease_us),
-		.timeout_us = smaller_of(claimed->timeout_us, local_hb(c)->timeout_us),
+		.timeout_us = local_hb(c)->timeout_us,
 		.snapshot = claimed->snapshot,
 		.desired_digest = claimed->desired_digest,
 		.durable_digest = claimed->durable_digest,
@@ -215,6 +215,7 @@ void witness_after_reconfigure(struct core *c)
 	witness_on_new_incarnation(c, core_witness_node(c));
 	c->witness.spent = 0;
 	c->witness.waiting_since = HA_TIME_ZERO;
+	c->witness.waited_us = 0;
 }
 
 /* ---- leaving the witness out (WT13) ---- */
@@ -269,7 +270,8 @@ static ha_time grace_period_end(const struct core *c)
 
 	if (!c->witness.waiting_since.us || !c->peers[core_witness_node(c)].reachable)
 		return HA_TIME_NEVER;
-	return ha_time_add(c->witness.waiting_since, us > GRACE_MIN_US ? us : GRACE_MIN_US);
+	us = us > GRACE_MIN_US ? us : GRACE_MIN_US;
+	return ha_time_add(c->witness.waiting_since, excess_over(us, c->witness.waited_us));
 }
 
 static void begin_penalty(struct core *c)
@@ -282,6 +284,28 @@ static void begin_penalty(struct core *c)
 	w->penalized_at = c->now;
 	w->penalty_until = ha_time_add(c->now, w->penalty_us);
 	w->waiting_since = HA_TIME_ZERO;
+	w->waited_us = 0;
+}
+
+/*
+ * The waits add up, and only time in which all is settled is deducted. A witness could otherwise
+ * void each view just after its recommit, and no single wait would be long enough.
+ */
+static void account_for_wait(struct core *c)
+{
+	struct core_witness_state *w = &c->witness;
+
+	if (w->waiting_since.us)
+		w->waited_us += ha_time_since(c->now, w->waiting_since);
+	if (w->settled_since.us)
+		w->waited_us = excess_over(w->waited_us, ha_time_since(c->now, w->settled_since));
+	w->waiting_since = w->settled_since = HA_TIME_ZERO;
+	if (w->penalty_until.us || !can_do_without_witness(c))
+		w->waited_us = 0;
+	else if (is_settled(c))
+		w->settled_since = c->now;
+	else if (do_data_nodes_agree(c))
+		w->waiting_since = c->now;
 }
 
 static void update_penalty(struct core *c)
@@ -290,11 +314,7 @@ static void update_penalty(struct core *c)
 
 	if (!can_do_without_witness(c) || ha_time_reached(w->penalty_until, c->now))
 		w->penalty_until = HA_TIME_ZERO;
-	if (w->penalty_until.us || !can_do_without_witness(c) || !do_data_nodes_agree(c) ||
-	    is_settled(c))
-		w->waiting_since = HA_TIME_ZERO;
-	else if (!w->waiting_since.us)
-		w->waiting_since = c->now;
+	account_for_wait(c);
 	if (ha_time_reached(grace_period_end(c), c->now))
 		begin_penalty(c);
 }

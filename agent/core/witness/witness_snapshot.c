@@ -75,6 +75,20 @@ static const struct cluster_desired *get_newest_cluster_record(const struct core
 	return record_version_compare(&sealed->version, &known->version) > 0 ? sealed : known;
 }
 
+/*
+ * Whether this node has applied every configuration that the snapshot's writer knew of, and is
+ * waiting to apply a later one. That needs a view, and the view may need the witness.
+ */
+static bool is_config_ahead_of_snapshot(const struct core *c)
+{
+	const struct cluster_desired *sealed = &c->witness.read.cluster;
+
+	return has_read_snapshot(c) && !snapshot_is_unreadable(c) &&
+	       get_newest_cluster_record(c)->config_generation > c->cfg.config_generation &&
+	       (sealed->config_hash == c->cfg.config_hash ||
+		sealed->config_generation < c->cfg.config_generation);
+}
+
 /* Whether this node's configuration may replace a different one on the witness. */
 static bool may_impose_config(const struct core *c)
 {
@@ -82,7 +96,8 @@ static bool may_impose_config(const struct core *c)
 	const struct view *view = &get_witness(c)->header.installed;
 	bool agreed = newest->config_hash == c->cfg.config_hash;
 
-	if (agreed && (!view->epoch || node_mask_has(view->members, c->self)))
+	if ((agreed || is_config_ahead_of_snapshot(c)) &&
+	    (!view->epoch || node_mask_has(view->members, c->self)))
 		return true;
 	/* A file that was edited by hand has the current generation, but needs a quorum (C6). */
 	return core_may_write_records(c) &&
