@@ -31,7 +31,7 @@ static uint64_t newest_known_command(const struct node *n, const struct sim_comm
 
 void command_issue(struct world *w, const struct sim_command *cmd)
 {
-	struct node *n = &w->node[cmd->node];
+	struct node *n = &w->node[sim_witness_pick_data_node(w, cmd->node)];
 	struct core_event event = {.type = CORE_EVENT_REQUEST};
 	size_t index = w->n_commands;
 
@@ -40,6 +40,7 @@ void command_issue(struct world *w, const struct sim_command *cmd)
 		return;
 	w->n_commands++;
 	w->command[index] = *cmd;
+	w->command[index].node = n->id;
 	w->command[index].awaiting_reply = true;
 	w->command[index].replied = false;
 	w->command[index].run_id = n->run_id;

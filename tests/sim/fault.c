@@ -297,6 +297,10 @@ static void mark_stalls_disruptive(struct world *w, const struct fault *f)
 /* Returns whether the fault may cause a healthy node to lose its view or its lease. */
 static bool is_disruptive_fault(const struct world *w, const struct fault *f)
 {
+	/* The data nodes continue without a witness that does not store the records (WT13). */
+	if (sim_is_witness(w, f->node) &&
+	    (f->type == FAULT_DISK_FAIL || f->type == FAULT_DISK_SLOW))
+		return true;
 	switch (f->type) {
 	case FAULT_CRASH_NODE:
 	case FAULT_CRASH_DAEMON:
@@ -370,6 +374,7 @@ static void arm_step_interruption(struct node *n, const struct fault *f)
 static void apply_one_shot_effect(struct world *w, struct fault *f, struct rng *rng)
 {
 	struct node *n = &w->node[f->node];
+	uint64_t spread_us;
 	unsigned int i;
 
 	switch (f->type) {
@@ -382,9 +387,11 @@ static void apply_one_shot_effect(struct world *w, struct fault *f, struct rng *
 		sim_replace_node_disk(w, n, f);
 		break;
 	case FAULT_BLACKOUT:
+		/* A hostile witness could give old records to the node that boots first. */
+		spread_us = w->s->hostile_witness ? w->s->config.interval_us : f->duration_us;
 		node_mask_for_each (i, f->mask)
 			crash_and_reboot_later(w, &w->node[i], false,
-					       f->duration_us + rng_below(rng, f->duration_us));
+					       f->duration_us + rng_below(rng, spread_us));
 		break;
 	case FAULT_FREEZE:
 	case FAULT_PAUSE:
@@ -425,6 +432,10 @@ static void apply_one_shot_effect(struct world *w, struct fault *f, struct rng *
 	case FAULT_REPLAY:
 		sim_net_replay_heartbeats(w, f->peer, f->node, rng);
 		sim_net_replay_probes(w, f->peer, f->node, rng);
+		sim_witness_replay_snapshots(w, rng);
+		break;
+	case FAULT_ROTATE_KEY:
+		sim_witness_rotate_key(w, 1);
 		break;
 	default:
 		break;
@@ -446,6 +457,12 @@ static bool is_resource_op_fault(enum fault_type type)
 	return type >= FAULT_START_SLOW && type <= FAULT_HANG;
 }
 
+static bool is_restart_fault(enum fault_type type)
+{
+	return type == FAULT_CRASH_NODE || type == FAULT_CRASH_DAEMON || type == FAULT_LEAVE ||
+	       type == FAULT_BLACKOUT;
+}
+
 void fault_begin(struct world *w, uint32_t index)
 {
 	struct active_fault *a = &w->active[index];
@@ -456,6 +473,14 @@ void fault_begin(struct world *w, uint32_t index)
 	*a = (struct active_fault){.fault = w->s->faults[index], .in_effect = true};
 	f->node = resolve_node_role(w, f->node, index)->id;
 	f->peer = resolve_node_role(w, f->peer, index + 1)->id;
+	if (f->type == FAULT_CONFIG)
+		f->node = sim_witness_pick_data_node(w, f->node);
+	if (f->type == FAULT_FENCE || f->type == FAULT_CONFIRM)
+		f->peer = sim_witness_pick_data_node(w, f->peer);
+	if (w->s->hostile_witness && is_restart_fault(f->type) && !sim_hostile_allows_restart(w)) {
+		a->in_effect = false;
+		return;
+	}
 	if (f->type == FAULT_PARTITION && f->kind == CUT_AROUND)
 		f->mask = node_bit(f->node);
 	sim_trace(w, -1, "FAULT %-2u %s", index, fault_format(f, text, sizeof(text)));
@@ -547,6 +572,8 @@ void fault_end(struct world *w, uint32_t index)
 		client_link_apply_fault(w, f->mask, -1);
 	if (f->type == FAULT_DISK_FAIL || f->type == FAULT_DISK_SLOW)
 		sim_system_disk_report(w, n);
+	if (f->type == FAULT_ROTATE_KEY)
+		sim_witness_rotate_key(w, -1);
 	if (f->type == FAULT_PARTITION)
 		sim_fence_end_race(w);
 	if (is_resource_op_fault(f->type) && n->up)

@@ -165,7 +165,7 @@ static void gen_fence_config(struct schedule *s, struct rng *rng)
 	for (unsigned int i = 0; i < c->n_nodes; i++) {
 		if (!c->nodes[i].hosts || (c->n_nodes > 2 && rng_chance(rng, 40)))
 			all = all && rng_chance(rng, 700);
-		if (all || c->nodes[i].hosts)
+		if ((all && !c->nodes[i].keyless) || c->nodes[i].hosts)
 			gen_fence_levels(s, i, rng);
 		/* every node must vote and be fenceable (X8) */
 		all = all && c->nodes[i].votes && c->nodes[i].n_fence_levels;

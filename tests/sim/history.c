@@ -64,8 +64,8 @@ void invariant_check_view_history(struct world *w, const struct node *n, const s
 }
 
 /*
- * Returns whether the view has a valid coordinator. That is the member with the lowest ID or, in a
- * view with half of the votes, any member that holds the disk lock (V2, B11).
+ * Returns whether the view has a valid coordinator. That is the data node with the lowest ID or, in
+ * a view with half of the votes, any member that holds the disk lock (V2, B11).
  */
 static bool has_valid_coordinator(const struct world *w, const struct view *v)
 {
@@ -74,7 +74,7 @@ static bool has_valid_coordinator(const struct world *w, const struct view *v)
 		    (w->s->member_changes ? members < w->n_nodes : 2 * members == w->n_nodes);
 
 	return half ? node_mask_has(v->members, v->coordinator)
-		    : v->coordinator == node_mask_first(v->members);
+		    : v->coordinator == node_mask_first(v->members & ~w->s->witnesses);
 }
 
 static void check_accepted_view(struct world *w, const struct node *n,
@@ -527,6 +527,8 @@ void invariant_check_heartbeat(struct world *w, struct node *n, const struct hea
 		return;
 	history->state_lost = false;
 	check_heartbeat_header(w, n, &v->header);
+	if (w->s->hostile_witness)
+		sim_hostile_check_heartbeat(w, n, v);
 	ops_check_heartbeat_lease(w, n, &v->header);
 	check_cluster_record(w, n, &v->header.cluster);
 	if (v->header.request.kind != REQUEST_NONE) {

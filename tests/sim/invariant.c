@@ -187,6 +187,7 @@ void invariant_on_departure(struct world *w, const struct node *n)
 		       (remaining * 2 > total ||
 			(remaining * 2 == total && can_half_continue(w, staying)));
 
+	w->witnesses.hostile.united = false;
 	if (w->now < w->changing_until ||
 	    (!quorate && !sim_voters_must_outlast_departure(w, n, staying)))
 		end_steady_state(w);

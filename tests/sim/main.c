@@ -37,6 +37,8 @@ static const char usage[] =
 	"  --isolated       the kernel ends what programs do with the lease; no watchdog does\n"
 	"  --parking        like --isolated, and most groups are parked instead of stopped\n"
 	"  --far-witness    witnesses have only one of the links, with delay and loss\n"
+	"  --keyless        a witness without the cluster key; combines with most others\n"
+	"  --hostile-witness  like --keyless, and an attacker controls the witness\n"
 	"  --reach          the links of clients come and go, and some stay away\n"
 	"  --system-disk    nodes report the failures of their state directories (G100)\n"
 	"  --offload        offload the heartbeats of idle daemons; combines with other options\n"
@@ -127,6 +129,8 @@ enum {
 	OPTION_ISOLATED,
 	OPTION_PARKING,
 	OPTION_FAR_WITNESS,
+	OPTION_KEYLESS,
+	OPTION_HOSTILE_WITNESS,
 	OPTION_CLONES,
 	OPTION_REACH,
 	OPTION_SYSTEM_DISK,
@@ -169,6 +173,8 @@ static const struct option long_options[] = {
 	{"isolated", no_argument, NULL, OPTION_ISOLATED},
 	{"parking", no_argument, NULL, OPTION_PARKING},
 	{"far-witness", no_argument, NULL, OPTION_FAR_WITNESS},
+	{"keyless", no_argument, NULL, OPTION_KEYLESS},
+	{"hostile-witness", no_argument, NULL, OPTION_HOSTILE_WITNESS},
 	{"clones", no_argument, NULL, OPTION_CLONES},
 	{"reach", no_argument, NULL, OPTION_REACH},
 	{"system-disk", no_argument, NULL, OPTION_SYSTEM_DISK},
@@ -204,6 +210,7 @@ static bool *flag_for_option(struct options *o, int option)
 	       : option == OPTION_ISOLATED	? &o->schedule.isolated
 	       : option == OPTION_PARKING	? &o->schedule.parking
 	       : option == OPTION_FAR_WITNESS	? &o->schedule.far_witness
+	       : option == OPTION_KEYLESS	? &o->schedule.keyless
 	       : option == OPTION_REACH		? &o->schedule.client_links
 	       : option == OPTION_SYSTEM_DISK	? &o->schedule.system_disks
 	       : option == OPTION_OFFLOAD	? &o->schedule.offload
@@ -264,6 +271,9 @@ static int apply_option(struct options *o, int option)
 	case OPTION_VOLUMES:
 		o->schedule.volumes = true;
 		return 0;
+	case OPTION_HOSTILE_WITNESS:
+		o->schedule.keyless = o->schedule.hostile_witness = true;
+		return 0;
 	case OPTION_SITES:
 		o->schedule.sites = true;
 		return 0;
@@ -301,6 +311,10 @@ static int parse_options(int argc, char **argv, struct options *o)
 		if (apply_option(o, option) < 0)
 			return -EINVAL;
 	}
+	/* A cluster with a witness has no tie-breaker (WT1), and --cuts has no witnesses. */
+	if (o->schedule.keyless && (o->schedule.arbiter || o->schedule.disk ||
+				    o->schedule.manual_mode || o->schedule.cuts))
+		return -EINVAL;
 	return optind == argc ? 0 : -EINVAL;
 }
 
@@ -380,6 +394,9 @@ static void accumulate_stats(struct sim_stats *sum, const struct sim_stats *c)
 	sum->resumed += c->resumed;
 	sum->voters_reduced += c->voters_reduced;
 	sum->quorums_forced += c->quorums_forced;
+	sum->snapshots_taken += c->snapshots_taken;
+	sum->snapshots_fetched += c->snapshots_fetched;
+	sum->invalid_seals += c->invalid_seals;
 	sum->refusals += c->refusals;
 	sum->restarts += c->restarts;
 	sum->commands += c->commands;
@@ -455,6 +472,11 @@ static void print_summary(const struct options *o, const struct sim_stats *c,
 		       (unsigned long long)c->parked, (unsigned long long)c->resumed,
 		       (unsigned long long)c->voters_reduced,
 		       (unsigned long long)c->quorums_forced);
+	if (o->verbose && o->schedule.keyless)
+		printf("  %llu snapshots taken, %llu fetched, %llu of them with an invalid seal\n",
+		       (unsigned long long)c->snapshots_taken,
+		       (unsigned long long)c->snapshots_fetched,
+		       (unsigned long long)c->invalid_seals);
 	if (o->schedule.arbiter)
 		printf("  two nodes answered on one segment for %.3f ms at most\n",
 		       (double)c->longest_double_us / 1e3);

@@ -134,7 +134,12 @@ static void set_takeover_mode(const struct schedule *s, struct core_config *conf
 
 bool sim_may_fence_even_split(const struct world *w)
 {
-	return w->s->takeover_changes || w->s->config.fence_tie;
+	/* A witness rules that out (WT1), unless it is added or removed. */
+	bool has_witness = w->s->witnesses &&
+			   !(w->s->has_spare && sim_is_witness(w, w->n_nodes - 1)) &&
+			   !(w->s->removes_node && sim_is_witness(w, w->s->leaving_node));
+
+	return (w->s->takeover_changes && !has_witness) || w->s->config.fence_tie;
 }
 
 bool sim_may_require_fencing(const struct world *w)
@@ -151,6 +156,7 @@ void sim_member_apply_variant(const struct world *w, struct core_config *config,
 	for (unsigned int i = 0; i < w->n_nodes; i++) {
 		config->nodes[i].votes = w->s->config.nodes[i].votes + (i + 1 == v->extra_voter);
 		config->nodes[i].removed = v->node_removed && i == w->s->leaving_node;
+		config->nodes[i].keyless = sim_is_witness(w, i) && !config->nodes[i].removed;
 		if (config->nodes[i].removed)
 			config->nodes[i].votes = 0;
 	}

@@ -51,6 +51,7 @@ static struct sim_datagram *datagram_new(const struct heartbeat *v)
 	at = (uint8_t *)datagram + header_size;
 	datagram->references = 1;
 	datagram->from = v->header.node;
+	datagram->for_witness = false;
 	datagram->heartbeat = *v;
 	datagram->heartbeat.desired_groups = copy_record_array(&at, v->desired_groups, intents);
 	datagram->heartbeat.observed_groups = copy_record_array(&at, v->observed_groups, actuals);
@@ -115,18 +116,19 @@ void sim_net_replay_heartbeats(struct world *w, uint8_t from, uint8_t to, struct
 
 /* ---- sending ---- */
 
-static void transmit_datagram(struct world *w, struct node *n, struct sim_datagram *datagram,
-			      uint8_t to, uint8_t link)
+unsigned int sim_net_draw_delays(struct world *w, struct node *n, uint8_t to, uint8_t link,
+				 uint64_t ret_us[2])
 {
 	const struct schedule *s = w->s;
 	const struct schedule_path path = schedule_get_path(s, n->id, to, link);
 	uint32_t loss = w->faults_over ? 0 : path.loss_permille + w->net.loss_permille;
 	uint32_t duplicate_permille = s->duplicate_permille + w->net.duplicate_permille;
 	unsigned int copies = duplicate_permille && rng_chance(&n->rng, duplicate_permille) ? 2 : 1;
+	unsigned int arriving = 0;
 
 	if (!path.exists || w->net.cut[n->id][to][link] || w->net.cut_heartbeats[n->id][to][link] ||
 	    (loss && rng_chance(&n->rng, loss)))
-		return;
+		return 0;
 	for (unsigned int i = 0; i < copies; i++) {
 		uint64_t delay = path.delay_us + rng_below(&n->rng, s->delay_jitter_us + 1);
 		uint64_t transit_us = sim_port_transit_us(w, n->id, to);
@@ -136,14 +138,38 @@ static void transmit_datagram(struct world *w, struct node *n, struct sim_datagr
 		delay += transit_us;
 		if (w->net.delay_us && rng_chance(&n->rng, 500))
 			delay += rng_below(&n->rng, w->net.delay_us);
+		ret_us[arriving++] = delay;
+	}
+	return arriving;
+}
+
+static void transmit_datagram(struct world *w, struct node *n, struct sim_datagram *datagram,
+			      uint8_t to, uint8_t link)
+{
+	uint64_t delays_us[2];
+	unsigned int copies = sim_net_draw_delays(w, n, to, link, delays_us);
+
+	for (unsigned int i = 0; i < copies; i++) {
 		datagram->references++;
-		world_schedule_event(w, w->now + delay,
+		world_schedule_event(w, w->now + delays_us[i],
 				     (struct sim_event){.type = SIM_EVENT_DELIVER,
 							.node = to,
 							.from = n->id,
 							.link = link,
 							.datagram = datagram});
 	}
+}
+
+/* Sends the datagram on all links, and drops the caller's reference. */
+static void transmit_to_nodes(struct world *w, struct node *n, struct sim_datagram *datagram,
+			      node_mask to)
+{
+	for (uint8_t k = 0; k < n->config.n_nodes; k++)
+		for (uint8_t link = 0; link < n->config.n_links; link++)
+			if (node_mask_has(to, k) && !n->config.nodes[k].removed)
+				transmit_datagram(w, n, datagram, k, link);
+	record_for_replay(w, datagram);
+	datagram_unref(datagram);
 }
 
 static struct hb_limits heartbeat_limits(const struct world *w, const struct heartbeat *v)
@@ -220,21 +246,69 @@ const struct heartbeat *sim_net_decode_for_node(const struct node *n,
 	return &decoded;
 }
 
+/* Returns NULL if the wire format cannot carry the header. The next call reuses the result. */
+static struct heartbeat *round_trip_header(const struct heartbeat_header *h)
+{
+	static struct heartbeat_records records;
+	static struct heartbeat decoded, header_only;
+	const struct hb_limits limits = {.n_nodes = h->n_peers};
+	struct hb_cursor cursor = {0};
+	uint8_t wire[HB_BODY_MAX];
+	size_t length;
+
+	header_only.header = *h;
+	header_only.header.request.kind = REQUEST_NONE;
+	header_only.header.n_replies = 0;
+	length = hb_wire_body_encode(&header_only, &limits, &cursor, wire, sizeof(wire));
+	if (!length || !hb_wire_body_decode(wire, length, &limits, &records, &decoded))
+		return NULL;
+	return &decoded;
+}
+
+/* Heartbeats from and to a witness have no records (WT2). */
+static void send_header_only(struct world *w, struct node *n, const struct heartbeat *v,
+			     node_mask to)
+{
+	const struct heartbeat *decoded = round_trip_header(&v->header);
+	struct sim_datagram *datagram;
+
+	if (!decoded) {
+		world_report_violation(w, "wire", "n%u: its own header cannot be decoded", n->id);
+		return;
+	}
+	datagram = datagram_new(decoded);
+	datagram->for_witness = !sim_is_witness(w, n->id);
+	transmit_to_nodes(w, n, datagram, to);
+}
+
+void sim_net_send_forged_heartbeat(struct world *w, struct node *n, uint8_t to,
+				   const struct heartbeat *v)
+{
+	if (round_trip_header(&v->header))
+		transmit_to_nodes(w, n, datagram_new(v), node_bit(to));
+}
+
 void sim_net_send_heartbeat(struct world *w, struct node *n, const struct core_action *action)
 {
 	const struct heartbeat *v =
 		core_build_heartbeat(n->core, (ha_time){node_local_time(n, w->now)});
 	const struct hb_limits limits = heartbeat_limits(w, v);
 	struct hb_cursor *cursor;
+	const node_mask peers = all_nodes_mask(n->config.n_nodes) & ~node_bit(n->id);
 	unsigned int fragments = 0;
 	node_mask to;
 
 	sim_bpf_on_heartbeat_sent(w, n, v->header.sequence);
 	invariant_check_heartbeat(w, n, v);
-	hb_tx_plan_heartbeat(
-		&n->tx_state, v, &limits,
-		&(struct hb_tx_targets){all_nodes_mask(n->config.n_nodes) & ~node_bit(n->id),
-					action->send.full_sync, action->send.beat});
+	if (sim_is_witness(w, n->id)) {
+		send_header_only(w, n, v, peers & ~w->s->witnesses);
+		return;
+	}
+	if (peers & w->s->witnesses)
+		send_header_only(w, n, v, peers & w->s->witnesses);
+	hb_tx_plan_heartbeat(&n->tx_state, v, &limits,
+			     &(struct hb_tx_targets){peers & ~w->s->witnesses,
+						     action->send.full_sync, action->send.beat});
 	while ((cursor = hb_tx_next_part(&n->tx_state, &to)) && ++fragments < HB_PARTS_MAX) {
 		/* The simulator has no UDP transport, which would complete a continuation. */
 		cursor->use_continuation = false;
@@ -242,12 +316,7 @@ void sim_net_send_heartbeat(struct world *w, struct node *n, const struct core_a
 
 		if (!datagram)
 			return;
-		for (uint8_t k = 0; k < n->config.n_nodes; k++)
-			for (uint8_t link = 0; link < n->config.n_links; link++)
-				if (node_mask_has(to, k) && !n->config.nodes[k].removed)
-					transmit_datagram(w, n, datagram, k, link);
-		record_for_replay(w, datagram);
-		datagram_unref(datagram);
+		transmit_to_nodes(w, n, datagram, to);
 	}
 }
 

@@ -51,6 +51,8 @@ static bool is_eviction_heartbeat(const struct world *w, const struct node *n,
 	const struct heartbeat_header *header = &v->header;
 	struct core_self_info self;
 
+	if (sim_is_witness(w, header->node))
+		return false; /* WT10 */
 	core_get_self_info(n->core, HA_TIME_ZERO, &self);
 	for (unsigned int g = 0; g < v->n_groups && header->safety_hash == n->config.safety_hash;
 	     g++)
@@ -108,7 +110,8 @@ static void receive_heartbeat(struct world *w, struct node *n, struct sim_datagr
 	}
 	if (header->incarnation == *incarnation && header->sequence > *sequence)
 		*sequence = header->sequence;
-	record_promised_timeout(n, header);
+	if (!sim_is_witness(w, datagram->from)) /* Its timeout is not believed (WT10). */
+		record_promised_timeout(n, header);
 	if (w->s->fencing)
 		sim_fence_on_heartbeat(w, n, header);
 	if (w->trace.datagrams)
@@ -145,6 +148,10 @@ void node_deliver_datagram(struct world *w, struct node *n, struct sim_datagram 
 			   uint8_t link)
 {
 	w->stats.datagrams++;
+	if (datagram->for_witness != sim_is_witness(w, n->id))
+		return; /* The receiver does not accept that key from this sender (WT2). */
+	if (sim_is_hostile(w, n->id))
+		sim_hostile_receive_heartbeat(w, &datagram->heartbeat.header);
 	if (!n->core)
 		return;
 	if (node_is_stalled(n))
@@ -269,7 +276,7 @@ void node_boot(struct world *w, struct node *n)
 	bool orphans[RESOURCES_MAX] = {false}, powered = n->up;
 	int r;
 
-	if (n->core || sim_member_is_unused_spare(w, n))
+	if (n->core || sim_member_is_unused_spare(w, n) || sim_is_hostile(w, n->id))
 		return;
 	if (!n->up)
 		power_on_machine(w, n);
@@ -287,8 +294,11 @@ void node_boot(struct world *w, struct node *n)
 	n->config.kernel = n->bpf.enabled;
 	n->config.lease_us = rng_range(&n->rng, w->s->config.lease_us, w->s->max_lease_us);
 	n->tx_state = (struct hb_tx_state){0}; /* the transmit state is per process */
-	r = core_new(&n->config, n->has_state_file ? &n->disk : NULL, orphans,
-		     (ha_time){node_local_time(n, w->now)}, &n->core);
+	if (sim_is_witness(w, n->id))
+		r = sim_witness_start(w, n);
+	else
+		r = core_new(&n->config, n->has_state_file ? &n->disk : NULL, orphans,
+			     (ha_time){node_local_time(n, w->now)}, &n->core);
 	if (r < 0) {
 		world_report_violation(w, "start", "n%u: core_new says %s", n->id, strerror(-r));
 		return;
@@ -324,6 +334,15 @@ void node_boot(struct world *w, struct node *n)
 	sim_volume_on_topology_change(w);
 }
 
+static void commit_state_write(struct world *w, struct node *n)
+{
+	invariant_check_state_write(w, n, &n->disk_next);
+	n->disk = n->disk_next;
+	n->has_state_file = true;
+	if (sim_is_witness(w, n->id))
+		sim_witness_copy_file(&n->witness.disk, &n->witness.disk_next);
+}
+
 /*
  * Decides at random whether a state write that was in progress has reached the disk. The core never
  * learns the outcome.
@@ -335,9 +354,7 @@ static void resolve_interrupted_write(struct world *w, struct node *n)
 	n->disk_pending = false;
 	if (rng_chance(&n->rng, 500))
 		return;
-	invariant_check_state_write(w, n, &n->disk_next);
-	n->disk = n->disk_next;
-	n->has_state_file = true;
+	commit_state_write(w, n);
 }
 
 void node_on_daemon_exit(struct world *w, struct node *n)
@@ -399,10 +416,7 @@ void node_complete_state_write(struct world *w, struct node *n, uint64_t run_id)
 	if (n->disk_fail && rng_chance(&n->rng, 900))
 		event.persisted.result = rng_chance(&n->rng, 500) ? -EIO : -ENOSPC;
 	/* An error does not prove that nothing was written. */
-	if (!event.persisted.result || rng_chance(&n->rng, 300)) {
-		invariant_check_state_write(w, n, &n->disk_next);
-		n->disk = n->disk_next;
-		n->has_state_file = true;
-	}
+	if (!event.persisted.result || rng_chance(&n->rng, 300))
+		commit_state_write(w, n);
 	node_post_event(w, n, &event);
 }

@@ -544,14 +544,19 @@ static int validate_member_change(const struct world *w, const struct node *n, u
 
 	config = n->config;
 	apply_config_variant(w, hash, &config);
-	return config.nodes[n->id].removed ? -EINVAL : core_check_member_change(n->core, &config);
+	if (config.nodes[n->id].removed || !sim_witness_allows_config(&config))
+		return -EINVAL;
+	return core_check_member_change(n->core, &config);
 }
 
 static void report_config_ready(struct world *w, struct node *n, uint64_t hash)
 {
 	struct core_event event = {.type = CORE_EVENT_CONFIG_READY};
-	int r = !n->core || node_is_stalled(n) ? -EAGAIN : validate_member_change(w, n, hash);
+	int r;
 
+	if (!n->core || node_is_stalled(n) || sim_is_witness(w, n->id))
+		return;
+	r = validate_member_change(w, n, hash);
 	if (r < 0)
 		return;
 	n->pending_config = hash;
@@ -644,7 +649,7 @@ static bool is_in_view_of(const struct world *w, const struct node *n, unsigned 
  * Executes CORE_ACTION_CONFIG after all other actions of the step. A node that is to be removed may
  * be running again, but must not be in any view (J8).
  */
-void ops_apply_config(struct world *w, struct node *n, uint64_t hash)
+void ops_apply_config(struct world *w, struct node *n, uint64_t hash, uint64_t generation)
 {
 	struct core_config config = n->config;
 	struct core *core = NULL;
@@ -654,6 +659,9 @@ void ops_apply_config(struct world *w, struct node *n, uint64_t hash)
 		world_report_violation(w, "C2", "n%u applies a configuration that it does not have",
 				       n->id);
 	apply_config_variant(w, hash, &config);
+	/* WT8 reads the generation. Other schedules keep 0, on which the recorded seeds rely. */
+	if (w->s->witnesses)
+		config.config_generation = generation;
 	/*
 	 * Delay the reload, so that many events occur while the nodes use different configurations.
 	 * Do not delay it while a node is being removed: a node that lost its disk in that period
@@ -717,7 +725,7 @@ void ops_copy_newest_config(const struct world *w, struct node *n)
 			from = other;
 	}
 	if (from)
-		apply_config_variant(w, from->config.config_hash, &n->config);
+		ops_copy_config(w, n, from);
 }
 
 /*

@@ -103,6 +103,7 @@ static void send_probe_to_peer(struct world *w, struct node *n, uint8_t to)
 void sim_send_probe(struct world *w, struct node *n)
 {
 	for (uint8_t to = 0; n->bpf.sends_probes && to < n->config.n_nodes; to++)
-		if (to != n->id && !n->config.nodes[to].removed && core_probe_is_due(n->core, to))
+		if (to != n->id && !n->config.nodes[to].removed && !sim_is_witness(w, to) &&
+		    core_probe_is_due(n->core, to))
 			send_probe_to_peer(w, n, to);
 }

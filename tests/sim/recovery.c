@@ -55,9 +55,13 @@ static bool all_nodes_share_view(struct world *w, struct cluster_survey *s, char
 		}
 		if (!node_mask_has(s->expected_members, i))
 			continue;
+		/* A hostile witness may join and leave at any time. */
+		if (w->s->hostile_witness)
+			self.view.members &= ~w->s->witnesses;
 		if (!s->view.epoch)
 			s->view = self.view;
-		if (self.view.epoch != s->view.epoch || !self.view.epoch || !self.lease_valid ||
+		if ((self.view.epoch != s->view.epoch && !w->s->hostile_witness) ||
+		    !self.view.epoch || !self.lease_valid ||
 		    (n->bpf.enabled && !sim_bpf_has_lease(w, n)) ||
 		    (s->expected_members & ~self.view.members) ||
 		    (self.view.members & ~s->running)) {
@@ -250,7 +254,7 @@ static bool is_idle_even_split(const struct world *w)
 	for (unsigned int i = 0; sim_may_fence_even_split(w) && i < w->n_nodes; i++) {
 		const struct node *n = &w->node[i];
 
-		if (!n->core || world_is_node_gone(w, i))
+		if (!n->core || world_is_node_gone(w, i) || sim_is_witness(w, i))
 			continue;
 		core_get_self_info(n->core, local_now(w, n), &self);
 		if (!(self.even_split ||
@@ -422,6 +426,10 @@ static uint64_t compute_recovery_bound(const struct world *w, bool fencing)
 	if (w->stats.voters_reduced || w->stats.quorums_forced) /* two steps restore them (V12) */
 		bound += 4 * exchange;
 	bound += w->quarantine_seen ? c->quarantine_max_us : 0;
+	if (s->hostile_witness) /* It can delay a view, and then a command (WT13). */
+		bound += 2 * (5 * c->timeout_us + 3 * USEC_PER_SEC);
+	else
+		bound += w->witnesses.longest_penalty_us;
 	bound += w->retry_us ? w->retry_us + 2 * group_restart_bound(s) : 0;
 	if (s->operations) /* a timeout multiplier may be in force; nodes return one by one */
 		bound = SIM_RATIO_MAX * bound + c->request_timeout_us + 12 * c->timeout_us;
@@ -500,7 +508,7 @@ static void confirm_off_on_all_nodes(struct world *w, const struct node *dead)
 		struct core_peer_info info;
 		const struct node *n = &w->node[i];
 
-		if (!n->core || n == dead || sim_member_is_removed(w, i))
+		if (!n->core || n == dead || sim_member_is_removed(w, i) || sim_is_witness(w, i))
 			continue;
 		core_get_peer_info(n->core, dead->id, local_now(w, n), &info);
 		if (w->s->fencing)
@@ -535,7 +543,8 @@ static bool needs_manual_fencing(const struct world *w, const struct node *dead)
 		if (n == dead || !n->core || world_is_node_gone(w, i))
 			continue;
 		present += world_node_votes(w, i);
-		lowest = lowest ? lowest : n;
+		if (!lowest && !sim_is_witness(w, i))
+			lowest = n;
 	}
 	if (!lowest || lowest->suspended)
 		return true;
@@ -571,7 +580,8 @@ static void repair_node(struct world *w, struct node *n)
 {
 	struct core_self_info self;
 
-	if (sim_member_is_removed(w, n->id) || sim_member_is_unused_spare(w, n))
+	if (sim_member_is_removed(w, n->id) || sim_member_is_unused_spare(w, n) ||
+	    sim_is_hostile(w, n->id))
 		return;
 	if (world_is_node_gone(w, n->id)) {
 		if (is_blocked_on_manual_fencing(w, n)) { /* the administrator cuts its power */
@@ -809,6 +819,10 @@ static void check_recovery(struct world *w)
 
 	if (done && w->s->operations && ops_find_undo_command(w, &(struct sim_command){0})) {
 		(void)snprintf(reason, sizeof(reason), "a command is still in force");
+		done = false;
+	}
+	if (done && sim_hostile_awaits_command(w)) {
+		(void)snprintf(reason, sizeof(reason), "no command is accepted");
 		done = false;
 	}
 	w->quarantine_seen = w->quarantine_seen || recovery_quarantined_nodes(w);

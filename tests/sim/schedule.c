@@ -5,6 +5,7 @@
 #include "tests/sim/sites.h"
 #include "tests/sim/arbiter.h"
 #include "tests/sim/volume.h"
+#include "tests/sim/witness.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -44,7 +45,7 @@ static const char *const fault_names[FAULT_TYPE_COUNT_] = {
 	"cut-probes", "cut-vectors", "device",	  "confirm",	 "replace",	"kill",
 	"frames",     "arbiter",     "reach",	  "quorum-hang", "quorum-slow", "quorum-fail",
 	"quorum-cut", "copy-cut",    "copy-slow", "copy-hang",	 "lossy",	"lag",
-	"queue",      "storm",	     "broken",
+	"queue",      "storm",	     "broken",	  "rotate-key",
 };
 
 static const char *const theme_names[THEME_COUNT_] = {
@@ -108,6 +109,8 @@ static uint8_t gen_node_count(struct rng *rng, const struct schedule_options *op
 
 	if (options->sites)
 		return 3;
+	if (options->keyless) /* The witness matters most between two data nodes. */
+		return (uint8_t)(rng_chance(rng, 750) ? 3 : rng_range(rng, 4, 5));
 	if (options->disk && options->member_changes)
 		return (uint8_t)rng_range(rng, 2, SIM_QDISK_NODES);
 	if (options->disk)
@@ -130,6 +133,8 @@ static void gen_nodes(struct schedule *s, struct rng *rng, const struct schedule
 	c->n_nodes = options->manual_mode ? 2 : gen_node_count(rng, options);
 	if (c->n_nodes > 2 && (rng_chance(rng, 300) || options->far_witness))
 		witnesses = 1 + (unsigned int)rng_below(rng, (c->n_nodes - 1U) / 2);
+	if (options->keyless)
+		witnesses = 1;
 	for (unsigned int i = 0; i < c->n_nodes; i++) {
 		(void)snprintf(c->nodes[i].name, NAME_SIZE, "n%u", i);
 		c->nodes[i].votes = weighted ? (uint32_t)rng_range(rng, 0, 3) : 1;
@@ -144,6 +149,8 @@ static void gen_nodes(struct schedule *s, struct rng *rng, const struct schedule
 		c->nodes[0].hosts = false;
 		c->nodes[c->n_nodes - 1].hosts = true;
 	}
+	if (options->keyless)
+		schedule_make_witnesses_keyless(s, options->hostile_witness);
 }
 
 static void move_witnesses_away(struct schedule *s, struct rng *rng)
@@ -503,7 +510,7 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 	schedule_add_miswired_devices(ret, options->miswired);
 	if (options->storage_fencing)
 		schedule_use_storage_fencing(ret);
-	if (options->disk || (options->volumes && !options->manual_mode &&
+	if (options->disk || (options->volumes && !options->manual_mode && !options->keyless &&
 			      ret->config.n_nodes % 2 == 0 && options->seed % 4 == 0))
 		schedule_add_qdisk(ret);
 	if (options->volumes)
@@ -517,6 +524,8 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 		schedule_add_departures(ret);
 	else if (options->manual_mode)
 		schedule_add_replacement(ret);
+	if (options->keyless)
+		schedule_add_witness_faults(ret);
 	for (size_t i = 0; i < ret->n_faults; i++) {
 		struct fault *f = &ret->faults[i];
 
@@ -525,6 +534,8 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 	}
 	if (options->sites)
 		schedule_make_site(ret);
+	if (options->hostile_witness)
+		schedule_make_witness_hostile(ret);
 	schedule_limit_takeover_changes(ret);
 	/*
 	 * Do not add or remove a node if one stays absent, because a membership change needs all

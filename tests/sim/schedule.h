@@ -87,6 +87,7 @@ enum fault_type {
 	 * there, or all its stops if fault.kind is set.
 	 */
 	FAULT_BROKEN,
+	FAULT_ROTATE_KEY, /* A cluster key is added, and the old one is removed at the end. */
 	FAULT_TYPE_COUNT_
 };
 
@@ -226,6 +227,8 @@ struct schedule {
 	bool removes_node;    /* leaving_node is removed while it is down */
 	uint8_t leaving_node;
 	bool takeover_changes;
+	node_mask witnesses;	  /* the witnesses without the cluster key (tests/sim/witness.c) */
+	bool hostile_witness;	  /* tests/sim/hostile_witness.c */
 	bool sites;		  /* this is one of two clusters: tests/sim/sites.c */
 	bool replicas_share_link; /* volumes replicate over the first heartbeat link */
 	bool state_lost;	  /* all state directories are new, but the volumes have data */
@@ -292,6 +295,8 @@ struct schedule_options {
 	bool isolated;	      /* the kernel isolates services when the lease ends; no watchdog */
 	bool parking;	      /* like `isolated`, and most groups have a park_timeout (L30) */
 	bool far_witness;     /* witnesses have one link, with delay and loss */
+	bool keyless;	      /* the cluster has witnesses without the key: tests/sim/witness.c */
+	bool hostile_witness; /* with `keyless`: tests/sim/hostile_witness.c */
 	bool clones;	      /* services are promotable clones: tests/sim/clone.c */
 	bool client_links;    /* client links fail and recover: tests/sim/client_links.c */
 	bool system_disks;    /* system disks fail and recover: tests/sim/system_disk.c */

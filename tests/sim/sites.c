@@ -483,8 +483,11 @@ void schedule_make_site(struct schedule *s)
  */
 static void gen_second_site_schedule(const struct schedule *s, struct schedule *ret)
 {
-	const struct schedule_options options = {
-		.seed = s->seed + (1ULL << 40), .theme = -1, .keep = ~0ULL, .sites = true};
+	const struct schedule_options options = {.seed = s->seed + (1ULL << 40),
+						 .theme = -1,
+						 .keep = ~0ULL,
+						 .sites = true,
+						 .keyless = s->witnesses != 0};
 	struct core_config *c = &ret->config;
 
 	schedule_generate(&options, ret);

@@ -77,8 +77,10 @@ void sim_replace_node_disk(struct world *w, struct node *n, const struct fault *
 	 */
 	n->has_state_file = f->value && n->has_backup &&
 			    n->backup.incarnation < w->inv.history[n->id].incarnation;
-	if (n->has_state_file)
+	if (n->has_state_file) {
 		n->disk = n->backup;
+		sim_witness_copy_file(&n->witness.disk, &n->witness.backup);
+	}
 	n->has_backup = n->has_state_file; /* A backup from before a new disk is refused (P11). */
 	w->inv.history[n->id].restored_backup = n->has_state_file;
 	/* A node that was never in a view has promised nothing, and so has nothing to lose. */
@@ -94,6 +96,7 @@ void sim_back_up_node_disk(struct node *n)
 	if (!n->has_state_file || n->run_id % 3)
 		return;
 	n->backup = n->disk;
+	sim_witness_copy_file(&n->witness.backup, &n->witness.disk);
 	n->has_backup = true;
 }
 

@@ -11,7 +11,7 @@
 /* Work that is deferred until all other actions of the step have been executed. */
 struct post_step_actions {
 	bool exit_daemon, power;
-	uint64_t config_hash;
+	uint64_t config_hash, config_generation;
 };
 
 static ha_time local_now(const struct world *w, const struct node *n)
@@ -32,6 +32,8 @@ static void start_state_write(struct world *w, struct node *n)
 	if (n->disk_slow)
 		delay += rng_below(&n->rng, n->disk_slow_us);
 	core_get_durable_state(n->core, &n->disk_next);
+	if (sim_is_witness(w, n->id))
+		sim_witness_start_write(n);
 	n->disk_pending = true;
 	world_schedule_event(
 		w, w->now + delay,
@@ -87,6 +89,9 @@ static void step_core_and_check(struct world *w, struct node *n, const struct co
 	invariant_check_actions(w, n);
 	invariant_check_view_change(w, n);
 	wakeup_check(w, n);
+	sim_witness_record_penalty(w, n);
+	if (w->s->hostile_witness)
+		sim_hostile_check_step(w, n);
 	if (w->s->fencing)
 		sim_fence_check_cancellation(w, n);
 	if (w->s->config.disk_timeout_us)
@@ -188,7 +193,11 @@ static void execute_action(struct world *w, struct node *n, const struct core_ac
 	case CORE_ACTION_CONFIG:
 		break; /* handled after the step */
 	case CORE_ACTION_OFFER_SNAPSHOT:
+		sim_witness_send_offer(w, n, a);
+		break;
 	case CORE_ACTION_FETCH_SNAPSHOT:
+		sim_witness_send(w, n->id, a->snapshot.node, SNAPSHOT_FETCH, NULL);
+		break;
 	case CORE_ACTION_TYPE_COUNT_:
 	default:
 		world_report_violation(w, "bound", "n%u: unknown action %d", n->id, (int)a->type);
@@ -297,6 +306,8 @@ static void execute_step_actions(struct world *w, struct node *n, struct post_st
 	for (size_t i = 0; i < w->actions.n && !w->violated; i++) {
 		const struct core_action *a = &w->actions.action[i];
 
+		if (sim_is_witness(w, n->id) && !sim_witness_executes_action(a))
+			continue;
 		if (should_interrupt_before(n, a)) {
 			if (n->interruption.kill) {
 				sim_kill_daemon(w, n);
@@ -309,13 +320,15 @@ static void execute_step_actions(struct world *w, struct node *n, struct post_st
 		}
 		post.exit_daemon = post.exit_daemon || a->type == CORE_ACTION_LEFT;
 		post.power = post.power || a->type == CORE_ACTION_POWER;
-		if (a->type == CORE_ACTION_CONFIG)
+		if (a->type == CORE_ACTION_CONFIG) {
 			post.config_hash = a->config.hash;
+			post.config_generation = a->config.generation;
+		}
 		execute_action(w, n, a);
 	}
 	ops_record_maintenance_mode(n);
 	if (post.config_hash && !w->violated)
-		ops_apply_config(w, n, post.config_hash);
+		ops_apply_config(w, n, post.config_hash, post.config_generation);
 	node_set_timer(w, n);
 	sim_clone_queue_reconcile(w, n);
 	if (post.power && !w->violated)
@@ -383,7 +396,7 @@ void node_tick(struct world *w, struct node *n)
 
 void node_post_event(struct world *w, struct node *n, const struct core_event *event)
 {
-	if (!n->core)
+	if (!n->core || (sim_is_witness(w, n->id) && !sim_witness_gets_event(event)))
 		return;
 	if (!node_is_stalled(n)) {
 		node_step(w, n, event);

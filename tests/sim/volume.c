@@ -149,7 +149,11 @@ static void advance_stamp(struct world *w, struct sim_volume *v, struct sim_repl
 static uint64_t *get_stored_stamp(struct world *w, unsigned int node, const struct sim_volume *v,
 				  const struct sim_replica *x)
 {
-	return &w->node[node].disk.volumes[v - w->volumes.volume].desired.stamps[x - v->replica];
+	struct node *n = &w->node[node];
+	struct sim_snapshot *snapshot = n->witness.disk.snapshot;
+	struct durable_state *state = snapshot ? &snapshot->content.state : &n->disk;
+
+	return &state->volumes[v - w->volumes.volume].desired.stamps[x - v->replica];
 }
 
 /*
@@ -175,7 +179,8 @@ static void maybe_roll_back(struct world *w, struct sim_volume *v, struct sim_re
 	x->has_all_writes = x->split_brain = x->blank = false;
 	x->diverged = v->rolled_back = true;
 	x->rolled_back_at = w->now;
-	if (c->n_nodes == 3 && !c->disk_timeout_us && !c->fence_tie)
+	if (c->n_nodes == 3 && !c->disk_timeout_us && !c->fence_tie &&
+	    w->node[x->node].disk.cluster.voters != node_bit(x->node))
 		*get_stored_stamp(w, x->node, v, x) = x->stamp;
 }
 

@@ -218,5 +218,6 @@ void sim_volume_init(struct world *w)
 			gen_unknown_replica_history(&w->volumes.volume[i], &rng);
 	}
 	for (unsigned int i = 0; w->s->config.n_volumes && !w->s->state_lost && i < w->n_nodes; i++)
-		init_state_file_volumes(w, &w->node[i]);
+		if (!sim_is_witness(w, i))
+			init_state_file_volumes(w, &w->node[i]);
 }

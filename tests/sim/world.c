@@ -71,6 +71,8 @@ static void free_event_payload(struct sim_event *e)
 {
 	if (e->type == SIM_EVENT_PROBE)
 		free(e->probe);
+	else if (e->type == SIM_EVENT_SNAPSHOT)
+		snapshot_unref(e->snapshot);
 	else
 		datagram_unref(e->datagram);
 }
@@ -81,6 +83,7 @@ static void reset_world(struct world *w)
 
 	while (world_pop_event(&w->heap, &entry))
 		free_event_payload(&entry);
+	sim_witness_free_memory(w);
 	for (unsigned int i = 0; i < w->n_nodes; i++) {
 		node_free_memory(&w->node[i]);
 		memset(&w->node[i], 0, offsetof(struct node, deferred));
@@ -137,7 +140,8 @@ void world_report_violation(struct world *w, const char *invariant, const char *
 
 bool world_is_node_gone(const struct world *w, unsigned int node)
 {
-	return node_mask_has(w->lost, node) || sim_member_is_removed(w, node);
+	return node_mask_has(w->lost, node) || sim_member_is_removed(w, node) ||
+	       sim_is_hostile(w, node);
 }
 
 uint8_t world_find_coordinator(const struct world *w)
@@ -198,11 +202,11 @@ void world_start_schedule(struct world *w, const struct schedule *s)
 			sim_member_apply_variant(w, &n->config, &(struct config_variant){0});
 		n->next_tick_at = NEVER;
 		n->bpf.enabled = node_mask_has(s->bpf_nodes, i);
-		n->bpf.sends_probes = s->probes;
+		n->bpf.sends_probes = s->probes && !sim_is_witness(w, i);
 		n->rng = rng_make(s->seed, 1000 + i);
 		world_schedule_event(w, s->boot_us[i],
 				     (struct sim_event){.type = SIM_EVENT_BOOT, .node = i});
-		if (s->fencing)
+		if (s->fencing && !sim_is_witness(w, i))
 			world_schedule_event(
 				w, rng_below(&n->rng, s->fence_check_us),
 				(struct sim_event){.type = SIM_EVENT_FENCE_CHECK, .node = i});
@@ -214,6 +218,7 @@ void world_start_schedule(struct world *w, const struct schedule *s)
 				(struct sim_event){.type = SIM_EVENT_FAULT_BEGIN, .a = k});
 	sim_arbiter_init(w);
 	sim_volume_init(w);
+	sim_hostile_init(w);
 	world_schedule_event(w, s->config.timeout_us, (struct sim_event){.type = SIM_EVENT_CHECK});
 }
 
@@ -245,6 +250,8 @@ static void dispatch_feature_event(struct world *w, struct node *n, const struct
 		sim_sites_handle_event(w, e);
 	else if (e->type == SIM_EVENT_WAKEUP)
 		sim_bpf_on_wakeup_timer(w, n, e->from, e->b);
+	else if (e->type == SIM_EVENT_HOSTILE)
+		sim_hostile_send_heartbeats(w, n);
 	else
 		sim_volume_handle_event(w, e);
 }
@@ -261,6 +268,10 @@ static void dispatch_event(struct world *w, const struct sim_event *e)
 	case SIM_EVENT_PROBE:
 		sim_bpf_receive_packet(w, n, e->probe);
 		free(e->probe);
+		break;
+	case SIM_EVENT_SNAPSHOT:
+		sim_witness_receive(w, e);
+		snapshot_unref(e->snapshot);
 		break;
 	case SIM_EVENT_OP_DONE:
 		sim_resource_complete_op(w, n, e->a, e->b);
@@ -321,6 +332,7 @@ static void dispatch_event(struct world *w, const struct sim_event *e)
 	case SIM_EVENT_REPLICA:
 	case SIM_EVENT_SITE:
 	case SIM_EVENT_WAKEUP:
+	case SIM_EVENT_HOSTILE:
 		dispatch_feature_event(w, n, e);
 		break;
 	case SIM_EVENT_CHECK:

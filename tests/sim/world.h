@@ -21,6 +21,7 @@
 #include "tests/sim/sites.h"
 #include "tests/sim/arbiter.h"
 #include "tests/sim/volume.h"
+#include "tests/sim/witness.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -39,6 +40,7 @@ struct world;
 struct sim_datagram {
 	uint32_t references;
 	uint8_t from;
+	bool for_witness; /* A data node has signed it with a witness key (WT2). */
 	struct heartbeat heartbeat;
 };
 /* Drops a reference. Accepts NULL, and always returns NULL. */
@@ -74,6 +76,8 @@ enum sim_event_type {
 	SIM_EVENT_WAKEUP,
 	SIM_EVENT_BY_HAND,	  /* a = resource */
 	SIM_EVENT_RESOURCE_PROBE, /* a = resource, b = run ID */
+	SIM_EVENT_SNAPSHOT,	  /* a = enum snapshot_message */
+	SIM_EVENT_HOSTILE,	  /* the timer of a hostile witness */
 	SIM_EVENT_CHECK,	  /* periodic check of the whole cluster */
 };
 
@@ -83,6 +87,7 @@ struct sim_event {
 	union {
 		struct sim_datagram *datagram; /* SIM_EVENT_DELIVER */
 		struct kernel_probe *probe;    /* SIM_EVENT_PROBE */
+		struct sim_snapshot *snapshot; /* SIM_EVENT_SNAPSHOT */
 	};
 	uint32_t a;
 	uint8_t type; /* enum sim_event_type */
@@ -237,6 +242,7 @@ struct node {
 	struct hb_tx_state tx_state; /* tracks which records the node has sent */
 	struct sim_bpf bpf;
 	struct sim_fencer fencer;
+	struct sim_witness witness;
 	/* This field comes last, because it is large and is not cleared between runs. */
 	struct deferred_event deferred[DEFERRED_MAX];
 };
@@ -292,7 +298,8 @@ struct sim_stats {
 		accepted, resets, conflicts, quarantines, overlaps, probes, probe_replies,
 		interrupted_steps, stalls, fence_requests, fenced, fence_cancels, powered_on,
 		confirms, even_split_views, fence_races, hot_restarts, disks_replaced, wakeups,
-		parked, resumed, voters_reduced, quorums_forced;
+		parked, resumed, voters_reduced, quorums_forced, snapshots_taken, snapshots_fetched,
+		invalid_seals;
 	/* longest time that two nodes served on one segment (tests/sim/arbiter.c) */
 	uint64_t longest_double_us;
 	double worst_recovery; /* longest recovery, as a fraction of its time bound */
@@ -331,6 +338,7 @@ struct world {
 	struct partition_checker partitions;
 	struct sim_arbiter arbiter;
 	struct sim_volumes volumes;
+	struct sim_witnesses witnesses;
 	struct sim_stats stats;
 	struct trace_output trace;
 	struct core_actions actions, nested_actions;
@@ -383,7 +391,7 @@ uint64_t world_next_event_time(struct world *w);
 void world_process_next_event(struct world *w);
 /*
  * Queues an event for true time `at`, or nothing if `at` is NEVER. The queue takes ownership of the
- * event's datagram reference or probe.
+ * event's reference to a datagram or snapshot, or of its probe.
  */
 void world_schedule_event(struct world *w, uint64_t at, struct sim_event entry);
 bool world_pop_event(struct event_heap *heap, struct sim_event *ret);
@@ -482,6 +490,12 @@ void sim_net_reset(struct sim_net *net);
 const struct heartbeat *sim_net_decode_for_node(const struct node *n,
 						const struct sim_datagram *datagram);
 void sim_net_send_heartbeat(struct world *w, struct node *n, const struct core_action *action);
+/* Sends `v` with its records, unless the wire format cannot carry its header. */
+void sim_net_send_forged_heartbeat(struct world *w, struct node *n, uint8_t to,
+				   const struct heartbeat *v);
+/* Decides the fate of one datagram. Returns the number of copies that arrive, with their delays. */
+unsigned int sim_net_draw_delays(struct world *w, struct node *n, uint8_t to, uint8_t link,
+				 uint64_t ret_us[2]);
 /*
  * Adds `delta` to the number of faults that cut a path. `cut` is the sender's row of one of the
  * tables in struct sim_net.
@@ -534,7 +548,7 @@ void ops_start_recovery_hook(struct world *w, struct node *n, const struct core_
 void ops_finish_recovery_hook(struct world *w, struct node *n, uint32_t operation, uint64_t run_id);
 void ops_power_cycle_node(struct world *w, struct node *n);
 void ops_propose_new_config(struct world *w, struct node *n);
-void ops_apply_config(struct world *w, struct node *n, uint64_t hash);
+void ops_apply_config(struct world *w, struct node *n, uint64_t hash, uint64_t generation);
 void ops_fetch_missing_configs(struct world *w);
 /*
  * Copies the newest configuration to `n`. This simulates an administrator who sets up a replacement
