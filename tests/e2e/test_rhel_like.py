@@ -161,7 +161,9 @@ def test_life_cycle(use_cluster, release):
 
     before = starts(c, 'n1')
     for command in 'upgrade', 'downgrade':
-        for node in reversed(c.names):
+        c.run('n3', f'dnf -y {command} holdfast')
+        c.wait_healthy()
+        for node in reversed(PAIR):
             pid = daemon(c, node)
             assert 'has taken over' in c.run(node, f'dnf -y {command} holdfast')
             assert daemon(c, node) != pid
@@ -179,7 +181,7 @@ def test_life_cycle(use_cluster, release):
     c.boot('n1')
     c.wait_healthy()
 
-    check_automatic_reboot(c, 'n3')
+    check_automatic_reboot(c, 'n1')
     c.run('n2', 'dnf -y remove holdfast')
     c.wait_group('n1', group, current=['n1'])
     c.wait_for('client', f'{PING} 10.0.0.100')

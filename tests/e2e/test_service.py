@@ -259,7 +259,7 @@ def test_pair_is_offered_a_clone_or_a_witness(use_cluster):
 
     join(c, 'holdfast node add', 'n3', 'holdfast join 10.0.0.1/7413', '--witness')
     c.wait_healthy()
-    assert 'witness = true' in c.path('n3', CONFIG).read_text()
+    assert 'witness = true' in c.path('n2', CONFIG).read_text()
     starts = len(c.events('n1', 'resource-online'))
     c.run('n1', f'{ADD} --isolate')
     c.expect_answer('10.0.0.100:8080', c.group('n1', 'web')['current'])

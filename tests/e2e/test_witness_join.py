@@ -66,7 +66,8 @@ def test_addition(use_cluster):
 
     guide = Guide(c, 'witness.md')
     join(c, guide.custom(), 'n3', guide.custom())
-    assert 'front' in guide.through('Check the witness')
+    assert 'front' in c.wait_for('n3', 'holdfast status')
+    guide.through('Check the witness')
     c.wait_healthy()
     assert served_clusters(c) == ['front'] and starts(c, 'n1') == before
     check_has_no_secret(c, 'n3')

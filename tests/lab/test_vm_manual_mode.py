@@ -182,5 +182,5 @@ def test_system_disk_of_the_owner_dies(writer):
     died = time.monotonic()
     wait('a commit on the standby', lambda: f'vm{standby}' in writer.served_since(died))
     print(f'the standby served after {time.monotonic() - died:.1f} s')
-    print(guest(WITNESS, 'holdfast status; holdfast explain', check=False))
-    assert '/dev/vd' in guest(WITNESS, 'holdfast events | grep "system disk"')
+    print(guest(standby, 'holdfast status; holdfast explain', check=False))
+    assert '/dev/vd' in guest(standby, 'holdfast events | grep "system disk"')

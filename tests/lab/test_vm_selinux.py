@@ -96,8 +96,8 @@ def test_witness_and_watchdog():
     watchdog = 'agent = { watchdog = { device = "/dev/watchdog0"; }; };'
     apply_config(lambda text: re.sub(r'detection_time = "\w+"', timers, text))
     join_node(3, 'holdfast node add', '--witness')
-    wait_members(*ALL)
-    for i in ALL:  # The watchdog is a per-node setting, which `config apply` does not change.
+    wait_healthy()
+    for i in HOSTS:  # The watchdog is a per-node setting, which `config apply` does not change.
         guest(i, f"echo '{watchdog}' >>/etc/holdfast/holdfast.conf; systemctl restart holdfast")
     wait_healthy()
     for i in HOSTS:

@@ -94,7 +94,7 @@ def add_database():
 
 def is_healthy():
     """The status is healthy only if all nodes are members and both replicas are in sync."""
-    return (status(WITNESS) or {}).get('verdict', {}).get('level') == 'healthy'
+    return all((status(i) or {}).get('verdict', {}).get('level') == 'healthy' for i in HOSTS)
 
 
 def find_instance(hosts=HOSTS):

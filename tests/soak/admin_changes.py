@@ -157,12 +157,13 @@ def reinstall_witness(s, name):
     s.rig.erase_holdfast('n3')
     s.rig.boot('n3')
     s.shell('n3', f'hostname {name}')
-    s.wait('the hosts to miss it', lambda: is_witness_missed(s))
+    s.wait('the hosts to miss it', lambda: count_members(s) == [len(HOSTS)] * len(HOSTS))
 
 
-def is_witness_missed(s):
+def count_members(s):
+    """Returns the size of each host's view."""
     views = [(s.rig.status(node) or {}).get('view') for node in HOSTS]
-    return all(view and len(view['members']) == len(HOSTS) for view in views)
+    return [len(view['members']) if view else 0 for view in views]
 
 
 def other_host(s):
@@ -170,14 +171,18 @@ def other_host(s):
 
 
 def admit_witness(s, name, fault=None):
-    """Adds or replaces the witness. After a failure, the administrator starts over once."""
+    """Adds or replaces the witness. After a failure, the administrator starts over once.
+
+    The oracles need holdfastd on every machine, so an added witness is then replaced with one that
+    has the cluster key.
+    """
     for attempt in fault, None:
         old = listed_witness(s)
         reinstall_witness(s, name)
-        command = f'holdfast node replace {old}' if old else 'holdfast node add'
+        command = f'replace {old} --with-cluster-key' if old else 'add --witness'
         with failing(s, other_host(s), attempt):
             try:
-                s.join('n3', command, '--witness')
+                s.join('n3', f'holdfast node {command}', '' if old else '--witness')
                 break
             except Violation:
                 if not attempt:
@@ -187,6 +192,9 @@ def admit_witness(s, name, fault=None):
             if s.rig.path('n3', '/etc/holdfast/key').exists():
                 raise Violation('all-or-nothing', 'the refused machine has kept the key')
     expect_witness(s, name)
+    if not old:
+        s.wait('the witness to vote', lambda: count_members(s) == [len(s.rig.names)] * len(HOSTS))
+        admit_witness(s, name)
     wait_for_agreement(s, s.rig.names)
 
 

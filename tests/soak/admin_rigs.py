@@ -297,7 +297,9 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
         """Makes a node that is off look like a new machine with the package installed."""
         etc = Path(self.dir, node, 'upper/etc')
         self.erase_state(node)
-        for pattern in 'holdfast/holdfast.conf*', 'holdfast/key', 'systemd/system/*/holdfast.*':
+        shutil.rmtree(self.disk_path(node, '/var/lib/holdfast-witness'), ignore_errors=True)
+        units = 'systemd/system/*/holdfast.*', 'systemd/system/*/holdfast-witness.*'
+        for pattern in 'holdfast/holdfast.conf*', 'holdfast/key', *units:
             for path in etc.glob(pattern):
                 path.unlink()
 

@@ -298,14 +298,13 @@ FAKE(int, socket)(int, int, int)
 TEST(every_digit_of_a_join_code_is_random)
 {
 	static char codes[16][CODE_SIZE];
+	const struct invitation invitation = {"n2", "192.0.2.1", SETUP_PORT, false};
 	char errmsg[SETUP_ERRMSG_SIZE];
 	struct join_connection joiner;
 
 	for (size_t i = 0; i < COUNT(codes); i++) {
 		invitation_code = codes[i];
-		assert_int_equal(
-			join_invite_machine("n2", "192.0.2.1", SETUP_PORT, &joiner, errmsg),
-			-EMFILE);
+		assert_int_equal(join_invite_machine(&invitation, &joiner, errmsg), -EMFILE);
 	}
 	invitation_code = NULL;
 	for (size_t at = 0; at < CODE_SIZE - 1; at++) {

@@ -676,7 +676,7 @@ class Pacemaker:
                 self.corosync_file,
                 device.line,
                 'quorum/device',
-                f'install Holdfast on {host}, and add it to nodes with witness = true',
+                f'install Holdfast on {host}, and add it with holdfast node add --witness',
                 True,
             )
 
