@@ -123,6 +123,9 @@ bench/overload: $(PROGRAMS) ## behaviour under overload, with and without the BP
 bench/false-failover: $(PROGRAMS) ## count false failovers during an hour of load and packet loss [MINUTES=60] [PAIR=yes] [BURST=150] [LOOPS=64]
 	$(needs) check
 	$(Q)BUILD=$(B) tests/bench/needless $(MINUTES)
+bench/witness: $(PROGRAMS) $(B)/test/witness-pairs ## one witness for 100 pairs under a flood: false failovers, memory and CPU time, beside corosync-qnetd (root) [MINUTES=30] [PAIRS=100]
+	$(needs) check qnetd
+	$(Q)BUILD=$(B) tests/bench/witness $(MINUTES)
 bench/scale: $(PROGRAMS) ## start-up time, CPU, packets and config apply with 8, 16 and 32 nodes (root) [NODES=32]
 	$(needs) check
 	$(Q)BUILD=$(B) tests/bench/many $(NODES)
