@@ -243,7 +243,7 @@ void restore_default_records(struct core *c)
 			.attempt = 1,
 			.request.node = NODE_NONE,
 		};
-	for (uint16_t m = 0; m < MONITORS_MAX; m++)
+	for (uint16_t m = 0; m < c->cfg.n_monitors; m++)
 		c->desired.monitors[m].request.node = NODE_NONE;
 	/*
 	 * All replicas of a new volume count as up to date. The job that creates the volume ensures
