@@ -17,6 +17,7 @@ from harness import BIN
 from witness_rig import WITNESS, Pairs, Witness, wait_for
 
 NOBODY = 65534
+UNCONNECTED = '00000000:0000'  # in /proc/net/udp
 SNAPSHOT_TYPE = 6  # at offset 24 of a datagram
 
 
@@ -197,6 +198,43 @@ def test_flood_does_not_keep_another_pair_from_failing_over(witness, make_pairs)
     assert witness.status()['rejected_datagrams'] > 0
     lines = witness.log().count(f'cluster {hostile.id}:')
     assert lines <= 11 * (2 + (time.monotonic() - began) // 10)
+
+
+def read_queues(witness):
+    """Returns the queued bytes and the drops of the witness's sockets, by their remote address."""
+    rows = [line.split() for line in pathlib.Path('/proc/net/udp').read_text().splitlines()[1:]]
+    return {
+        row[2]: (int(row[4].split(':')[1], 16), int(row[-1]))
+        for row in rows
+        if row[1] == f'{socket.htonl(socket.INADDR_LOOPBACK):08X}:{witness.port:04X}'
+    }
+
+
+def test_stalled_witness_has_a_queue_for_each_node_and_drops_its_backlog(witness, make_pairs):
+    witness.start()
+    (pair,) = make_pairs(timeout_ms=500)
+    join_all(witness, [pair])
+    witness.process.send_signal(signal.SIGSTOP)
+    with open_attacker(witness) as attacker:
+
+        def overflow_shared_queue():
+            for _ in range(1000):
+                attacker.send(bytes(1200))
+            return read_queues(witness)[UNCONNECTED][1] > 0
+
+        wait_for(overflow_shared_queue, 'the shared queue is full')
+    before = read_queues(witness)
+
+    def count_growing_queues():
+        return sum(size > before[remote][0] for remote, (size, _) in read_queues(witness).items())
+
+    wait_for(lambda: count_growing_queues() == 2, 'the heartbeats of both nodes still arrive')
+
+    pair.power_off(0)
+    time.sleep(0.6)  # The queued heartbeats of the dead node must not count as signs of life.
+    witness.process.send_signal(signal.SIGCONT)
+    wait_for(lambda: not any(size for size, _ in read_queues(witness).values()), 'all is read')
+    assert witness.cluster(pair.id)['nodes'][0]['last_heard_ms'] >= 600
 
 
 def test_unwritable_cluster_fails_alone(witness, make_pairs):
