@@ -135,6 +135,8 @@ void stamp_on_peer_record(struct core *c, unsigned int volume, unsigned int node
 			  const struct volume_desired *record);
 /* Notes that the snapshot of node `witness` has been merged (WT6). */
 void stamp_on_witness_snapshot(struct core *c, unsigned int witness);
+/* Whether the stamps that `node` remembers have arrived for all local replicas (U18b). */
+bool stamp_has_heard_node(const struct core *c, unsigned int node);
 /* Whether the local replica's stamp is lower than the remembered one. False for a database. */
 bool stamp_is_behind(const struct core *c, unsigned int volume);
 /* Whether the local replica's stamp is not behind the one that any member remembers. */

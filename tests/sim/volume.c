@@ -156,6 +156,16 @@ static uint64_t *get_stored_stamp(struct world *w, unsigned int node, const stru
 	return &state->volumes[v - w->volumes.volume].desired.stamps[x - v->replica];
 }
 
+static bool is_quorate_alone(const struct world *w, unsigned int node)
+{
+	uint32_t total = 0;
+
+	for (unsigned int i = 0; i < w->n_nodes; i++)
+		total += world_node_votes(w, i);
+	return world_node_votes(w, node) * 2 > total ||
+	       w->node[node].disk.cluster.voters == node_bit(node);
+}
+
 /*
  * Restores the snapshot of a replica whose node has lost power, provided that all state files have
  * a newer stamp. If every view needs another node, the node forgets that stamp too.
@@ -180,7 +190,7 @@ static void maybe_roll_back(struct world *w, struct sim_volume *v, struct sim_re
 	x->diverged = v->rolled_back = true;
 	x->rolled_back_at = w->now;
 	if (c->n_nodes == 3 && !c->disk_timeout_us && !c->fence_tie &&
-	    w->node[x->node].disk.cluster.voters != node_bit(x->node))
+	    !is_quorate_alone(w, x->node))
 		*get_stored_stamp(w, x->node, v, x) = x->stamp;
 }
 

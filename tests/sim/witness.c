@@ -52,6 +52,18 @@ static void add_fault(struct schedule *s, struct fault f)
 		s->faults[s->n_faults++] = f;
 }
 
+/* The data nodes replace an invalid seal only as a quorum of their own (WT9). */
+static bool may_rotate_key(const struct schedule *s)
+{
+	const struct core_config *c = &s->config;
+	uint32_t total = 0;
+
+	for (unsigned int i = 0; i < c->n_nodes; i++)
+		total += c->nodes[i].votes;
+	return !s->absent && !s->member_changes &&
+	       c->nodes[node_mask_first(s->witnesses)].votes * 2 < total;
+}
+
 /*
  * One data node misses a command, and returns when the others are gone. The witness, which may
  * have restarted meanwhile, is then its only source of the records.
@@ -83,12 +95,16 @@ static void add_relay(struct schedule *s, struct rng *rng)
 				    .duration_us = away_us,
 				    .type = FAULT_CRASH_NODE,
 				    .node = ROLE_COORDINATOR});
+	s->faults_end_us = at + away_us;
 	if (rng_chance(rng, 500))
 		add_fault(s, (struct fault){.at_us = at + rng_below(rng, t),
 					    .duration_us = rng_range_log(rng, t / 10, 2 * t),
 					    .type = FAULT_CRASH_NODE,
 					    .node = (uint8_t)node_mask_first(s->witnesses)});
-	s->faults_end_us = at + away_us;
+	if (may_rotate_key(s) && rng_chance(rng, 200))
+		add_fault(s, (struct fault){.at_us = at + 1,
+					    .duration_us = t / 50,
+					    .type = FAULT_ROTATE_KEY});
 }
 
 void schedule_add_witness_faults(struct schedule *s)
@@ -101,8 +117,7 @@ void schedule_add_witness_faults(struct schedule *s)
 		return;
 	if (rng_chance(&rng, 400))
 		add_relay(s, &rng);
-	/* The data nodes replace an invalid seal only as a quorum of their own (WT9). */
-	if (!s->absent && !s->member_changes && rng_chance(&rng, 200))
+	if (may_rotate_key(s) && rng_chance(&rng, 200))
 		add_fault(s, (struct fault){.at_us = rng_below(&rng, s->faults_end_us),
 					    .duration_us = rng_range_log(&rng, t / 2, 8 * t),
 					    .type = FAULT_ROTATE_KEY});

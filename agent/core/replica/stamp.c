@@ -78,6 +78,15 @@ void stamp_on_witness_snapshot(struct core *c, unsigned int witness)
 		stamp_on_peer_record(c, v, witness, &c->desired.volumes[v]);
 }
 
+bool stamp_has_heard_node(const struct core *c, unsigned int node)
+{
+	for (uint16_t v = 0; v < c->cfg.n_volumes; v++)
+		if (has_local_replica(c, v) &&
+		    !node_mask_has(c->replicas.entries[v].stamps_heard, node))
+			return false;
+	return true;
+}
+
 /*
  * Stamps are not part of any digest, and a heartbeat may have several parts. An installed view
  * therefore does not prove that the stamps which its members remember have arrived.

@@ -247,7 +247,10 @@ static bool do_data_nodes_agree(const struct core *c)
 	return !member_change_view_frozen_until(c).us;
 }
 
-/* Whether no view is being formed, and the witness is outside the view or has all its records. */
+/*
+ * Whether no view is being formed, and the witness is outside the view or has all its records. The
+ * newest snapshot need not be merged: while stamps advance, a new one appears all the time.
+ */
 static bool is_settled(const struct core *c)
 {
 	const struct heartbeat_header *local = local_hb(c);
@@ -260,7 +263,7 @@ static bool is_settled(const struct core *c)
 	if (!node_mask_has(local->installed.members, node))
 		return true;
 	return node_has_accepted_view(c, node) && node_has_same_objects(c, node) &&
-	       snapshot_is_merged(c) && h->desired_digest == local->desired_digest &&
+	       stamp_has_heard_node(c, node) && h->desired_digest == local->desired_digest &&
 	       h->durable_digest == local->desired_digest && !h->store_failed;
 }
 
