@@ -2,15 +2,21 @@
 """Tests that the Ansible role (holdfast-ansible(7)) creates and changes a cluster, using the
 packaged playbook and Debian's ansible-core.
 
-The machines are namespaces with private files. A fake of systemctl runs the daemon.
+The pair consists of namespaces with private files, and a fake of systemctl runs the daemon. The
+cluster with a witness has the real systemd.
 """
 import json
 import os
 import re
+import shlex
+from pathlib import Path
 
 import pytest
 
 from lib import BIN, TOP, VIP, Cluster, check, sh
+from machines import Machines
+from test_guides import PING
+from test_witness_join import check_has_no_secret
 
 pytestmark = pytest.mark.root
 
@@ -144,3 +150,38 @@ def test_playbook_creates_and_updates_cluster(use_cluster):
     )
     result = play(c, new)
     check(set(result.values()) == {0}, f'the same once more is told as {result}')
+
+
+@pytest.mark.slow
+def test_playbook_gives_the_witness_no_secret(use_cluster):
+    c = use_cluster(Machines(3)).up()
+    hosts = {}
+    for node in c.names:
+        shell = Path(c.dir, f'{node}.sh')
+        shell.write_text(f'#!/bin/sh\nexec {shlex.join(c.login_prefix(node))} /bin/sh "$@"\n')
+        shell.chmod(0o755)
+        c.run(node, f'mkdir -p {c.dir}; test -e {shell} || ln -s /bin/sh {shell}')
+        hosts[node] = {
+            'ansible_shell_executable': str(shell),
+            'holdfast_links': [f'10.0.0.{c.number(node)}'],
+            'holdfast_witness': node == 'n3',
+        }
+    variables = {
+        'ansible_become': False,
+        'ansible_connection': 'local',
+        'ansible_python_interpreter': '/usr/bin/python3',
+        'holdfast_package': '',
+        'holdfast_cluster': 'front',
+        'holdfast_ip': '10.0.0.100/24',
+    }
+    inventory = {'front': {'hosts': hosts, 'vars': variables}}
+    Path(c.dir, 'inventory.json').write_text(json.dumps(inventory), encoding='ascii')
+
+    assert all(play(c).values())
+    c.wait_healthy()
+    check_has_no_secret(c, 'n3')
+    assert not any(play(c, '--check').values()) and not any(play(c).values())
+
+    owner = c.status('n1')['groups'][0]['current']
+    c.die(owner)
+    c.wait_for('client', f'{PING} 10.0.0.100')
