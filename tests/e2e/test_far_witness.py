@@ -71,11 +71,12 @@ def test_far_witness_breaks_ties_and_disturbs_nothing(use_cluster, networks):
     place(c, 'app', 'n1')
     wait_served(c, 'n1')
     c.wait_healthy()  # The witness learns last that the group is online.
-    for node in c.names:
+    for node in 'n1', 'n2':
         shown = c.run(node, 'holdfast status --heartbeats')
         rows = re.findall(r'^ +server\d :((?: +[ox-])+) *$', shown, re.M)
         assert len(rows) == 9 and 'x' not in ''.join(rows), shown
-    c.run(WITNESS, 'holdfast events >/dev/null; holdfast group move web n2 --wait')
+    c.run(WITNESS, f'test ! -e /etc/holdfast/key; test ! -e {CONFIG}')
+    c.run('n1', 'holdfast group move web n2 --wait')
 
     before = starts(c, 'n1')
     time.sleep(QUIET_S)
@@ -120,7 +121,7 @@ def test_unusable_paths_are_refused(use_cluster):
     c.run_in('c', 'nft', 'delete table ip nat')
     admit(c)
 
-    c.run(WITNESS, 'systemctl stop holdfast; rm -r /etc/holdfast/* /var/lib/holdfast/*')
+    c.run(WITNESS, 'holdfast-witness remove front')
     c.run(WITNESS, f'ip addr del {WITNESS_ADDRESS}/24 dev eth0; ip addr add 10.5.0.4/24 dev eth0')
     c.run(WITNESS, 'ip route add default via 10.5.0.1')
     admit(c, f'replace {WITNESS}')
