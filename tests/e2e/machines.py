@@ -231,19 +231,22 @@ class Machines(PoweredCluster):
         return self.run(host, script, status)
 
     def wait_healthy(self):
-        for node in self.names:
+        for node in self.daemons:
             self.wait_for(node, 'holdfast status')
 
     def create_cluster(self, config, nodes=None, status=0):
         """Starts the cluster, and waits until `holdfast status` exits with `status`."""
         self.run('n1', 'holdfast keygen /etc/holdfast/key')
         key = self.path('n1', '/etc/holdfast/key').read_bytes()
-        for node in nodes or self.names:
+        for node in nodes or self.daemons:
             self.path(node, '/etc/holdfast/key').touch(0o600)
             self.path(node, '/etc/holdfast/key').write_bytes(key)
             self.write(node, CONFIG, config)
             self.run(node, 'systemctl enable --now holdfast')
-        for node in nodes or self.names:
+        for node in self.witness_keys:
+            self.path(node, '/root/ticket').write_text(self.run('n1', 'holdfast config ticket'))
+            self.run(node, 'systemctl enable --now holdfast-witness; holdfast-witness add ticket')
+        for node in nodes or self.daemons:
             self.wait_for(node, 'holdfast status', status)
         return self
 

@@ -141,7 +141,7 @@ class Databases(Cluster):
             self.install(node)
         for node in self.names:
             self.start(node)
-        for node in self.names:
+        for node in self.daemons:
             self.wait_members(node, self.names)
         self.wait_forwarding()  # `postgres create` runs steps on the other nodes.
         return self
@@ -208,7 +208,7 @@ class Databases(Cluster):
 
         def whole():
             states = {
-                (d['status'], d.get('current')) for d in map(self.database, asked or self.names)
+                (d['status'], d.get('current')) for d in map(self.database, asked or self.daemons)
             }
             return len(states) == 1 and states.copy().pop()[0] == 'Normal' and states.pop()[1]
 

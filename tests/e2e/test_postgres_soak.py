@@ -4,7 +4,7 @@
 No acknowledged row may be missing from the primary after any round. At the end, all rows must also
 be on each standby, and in a restore from the first base backup and the WAL archive. The soak test
 also fails if the client waits too long (WAIT_LIMIT_MS) in a round that measures the wait, or if
-a replaced primary answers a query.
+a replaced primary answers a query. The witness of a pair is holdfast-witness.
 
 Half of the rounds are network outages and pauses (postgres_disturbances.py). Unless such a round
 outlasts a timer that allows it, no server may restart, the primary may not move, and an open
@@ -89,6 +89,7 @@ class SoakCluster(BlockDeviceDatabases):
         super().__init__(
             detection=self.settings.detection,
             witnesses=() if mode == 'quorum' else ['n3'],
+            keyless=True,
             extra=f'takeover = "lease"; flap_limit = 8; flap_window = "{flap_window}";',
         )
         self.PAIR = tuple(node for node in self.names if node not in self.witnesses)
@@ -170,7 +171,8 @@ def fault_power(c, node):
 
 def fault_power_in_switch(c, node):
     """Cuts the power of the old or the new primary during a switchover."""
-    c.cli('n3', 'group', 'move', 'db', c.other(c.database('n3')['current']), check=False)
+    console = c.other(node)
+    c.cli(console, 'group', 'move', 'db', c.other(c.database(console)['current']), check=False)
     time.sleep(c.random.random() * 0.4)
     yield from fault_power(c, node)
 
@@ -399,7 +401,7 @@ def fault_last_node_loses_power(c, node):
         c.wait_written([node])
     c.power_off(node)
     boot_in_any_order(c, others)
-    for other in others:
+    for other in set(others) & set(c.daemons):
         wait_problem(c, other, 'voters-absent')
     c.boot(node)
     c.outage_ended = time.monotonic()
@@ -589,7 +591,7 @@ def soak(c, steps, early_repair_share, wait_limit_ms=math.inf):
                 wait_ms = run_round(c, step, node, c.random.random() < early_repair_share)
         except (Failure, OSError) as error:
             # The summary of a repeated test shows only the first exception of a chain.
-            failure = Failure(f'{error}; {title}; {json.dumps(c.database("n3"))}')
+            failure = Failure(f'{error}; {title}; {json.dumps(c.database(c.other(node)))}')
             raise failure.with_traceback(error.__traceback__) from None
         if wait_ms:
             waits.setdefault(name, []).append(wait_ms)
@@ -626,7 +628,7 @@ def test_postgres_faults(use_cluster):
 def test_oracles_fail_without_parking(use_cluster):
     c = use_cluster(SoakCluster('pair', seed=1, park_timeout=0)).set_up()
     # The primary keeps the filter that it got at its promotion.
-    c.cli('n3', 'group', 'move', 'db', c.other(c.settle()), '--wait')
+    c.cli('n1', 'group', 'move', 'db', c.other(c.settle()), '--wait')
     c.timers['park_timeout'], c.primary = Mode().park_timeout, c.settle()
     with pytest.raises(Failure, match='needless-restart'):
         run_disturbance(c, disturb_network, c.primary, 2)

@@ -88,10 +88,10 @@ class Alerts:
         self.path.touch()
         self.checked_at, self.checked_incidents = 0, set()
         self.wall_offset = (time.time_ns() - time.monotonic_ns()) // 1000
-        for node in self.rig.names:
+        for node in self.rig.daemons:
             os.link(self.path, self.rig.disk_path(node, ALERTS))
             self.rig.run(node, SETUP)
-        for node in self.rig.names:
+        for node in self.rig.daemons:
             state = self.rig.path(node, '/var/lib/holdfast-notify/told')
             session.wait(f'holdfast-notify on {node}', state.exists)
 

@@ -96,9 +96,10 @@ class Predictions:
     def compare_once(self):
         notes = self.session.notes
         nodes = [node for node in self.rig.names if node not in notes.absent_nodes()]
-        statuses = [self.query(node, 'status', 'verdict') for node in nodes]
+        daemons = [node for node in nodes if node in self.rig.daemons]
+        statuses = [self.query(node, 'status', 'verdict') for node in daemons]
         # A retry asks the same nodes, so that it cannot hide a node that is always wrong.
-        asked = [nodes[(self.rounds + i) % len(nodes)] for i in range(3)]
+        asked = [daemons[(self.rounds + i) % len(daemons)] for i in range(3)]
         found = {}
         for node in nodes:
             reboot = self.query(asked[0], f'may reboot {node}', 'safe')

@@ -45,14 +45,14 @@ class Prometheus:
 
     def __init__(self, rig):
         self.rig = rig
-        for node in rig.names:
+        for node in rig.daemons:
             rig.run(node, SETUP)
         rules = Path(lib.TOP, 'packaging/prometheus/holdfast.rules.yml')
         Path(rig.dir, 'rules.yml').write_text(shorten_delays(rules.read_text()))
         job = {
             'job_name': 'soak',
             'basic_auth': {'username': 'scraper', 'password': 'secret'},
-            'static_configs': [{'targets': [f'{rig.address(n, 0)}:29009' for n in rig.names]}],
+            'static_configs': [{'targets': [f'{rig.address(n, 0)}:29009' for n in rig.daemons]}],
         }
         config = {
             'global': {'scrape_interval': '2s', 'evaluation_interval': '1s'},
@@ -78,7 +78,7 @@ class Prometheus:
 
     def is_ready(self):
         try:
-            return len(self.query('holdfast_up')) == len(self.rig.names)
+            return len(self.query('holdfast_up')) == len(self.rig.daemons)
         except (OSError, ValueError):
             return False
 
@@ -150,7 +150,7 @@ class Redundancy:
             raise Violation('stale-alert', f'in a healthy cluster: {self.raised()}')
 
     def longest_uptime(self, now):
-        pids = filter(None, map(self.session.rig.init_pid, self.session.rig.names))
+        pids = filter(None, map(self.session.rig.init_pid, self.session.rig.daemons))
         self.boots = {pid: self.boots.get(pid, now) for pid in pids}
         return now - min(self.boots.values(), default=0)
 

@@ -177,6 +177,7 @@ class Rig(RebootingMachines):
     # ---- Setup ----
     def node_entry(self, node):
         keys = 'witness = true; ' * (node not in self.hosts)
+        keys += self.witness_key_setting(node)
         keys += f'fence = ( {{ devices = "bmc-{node}"; }} ); ' * self.has_fencing
         address = self.address(node, self.heartbeat_link)
         return f'{{ name = "{node}"; links = [ "{address}" ]; {keys}}}'
@@ -343,8 +344,13 @@ monitors = ( {{ type = "script"; name = "{MONITOR}"; command = [ {check} ];
                     found.append((name, pid))
         return found
 
+    def unit(self, node):
+        return 'holdfast' if node in self.daemons else 'holdfast-witness'
+
     def find_daemon(self, node):
-        return next((p for name, p in self.holdfast_processes(node) if name == 'holdfastd'), None)
+        """The kernel shortens the name of a process to 15 characters."""
+        wanted = 'holdfastd' if node in self.daemons else 'holdfast-witness'[:15]
+        return next((pid for name, pid in self.holdfast_processes(node) if name == wanted), None)
 
     @staticmethod
     def send_signal(pid, number):
@@ -466,6 +472,14 @@ class Parking(Isolated):
     group_keys = f' park_timeout = "{PARK_TIMEOUT}s"; failover_delay = "{FAILOVER_DELAY}s";'
 
 
+class Keyless(Parking):
+    title = 'the same with holdfast-witness; only for the actions of `make soak T=isolation`'
+
+    def __init__(self, kinds, source_tree):
+        super().__init__(kinds, source_tree)
+        self.witness_keys = {'n3': os.urandom(32).hex()}
+
+
 class Manual(Isolated):
     title = 'two nodes in manual mode, with isolated services'
     size, is_manual = 2, True
@@ -483,5 +497,6 @@ RIGS = {
     'isolated': Isolated,
     'unprotected': Unprotected,
     'parking': Parking,
+    'keyless': Keyless,
     'manual': Manual,
 }

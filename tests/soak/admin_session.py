@@ -95,7 +95,7 @@ class Session:
 
         def is_up():
             self.rig.power_on(node, max(after, FENCE_TIMEOUT * self.rig.has_fencing))
-            return self.rig.status(node)
+            return self.rig.status(node) if node in self.rig.daemons else self.rig.find_daemon(node)
 
         self.wait(f'holdfastd on {node} to start', is_up)
 
@@ -253,7 +253,7 @@ class Session:
         while True:
             time.sleep(TICK)
             seen, now = self.observe(start), lib.Watch.now()
-            statuses = {node: self.rig.status(node) for node in self.rig.names}
+            statuses = {node: self.rig.status(node) for node in self.rig.daemons}
             try:
                 oracles.check_service(self.notes, seen)
                 oracles.check_status(self.notes, seen, statuses)

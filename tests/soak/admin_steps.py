@@ -701,14 +701,15 @@ def drop_frames(s, p, sides, links):
 
 def lose_daemon(s, p):
     """Kills the daemon, and keeps systemd from restarting it."""
-    directory = '/run/systemd/system/holdfast.service.d'
+    unit = s.rig.unit(p.node)
+    directory = f'/run/systemd/system/{unit}.service.d'
     s.shell(
         p.node,
         f'mkdir -p {directory}; printf "[Service]\\nRestart=no\\n" >{directory}/soak.conf; '
         'systemctl daemon-reload',
     )
     kill_daemon(s, p)
-    script = f'rm {directory}/soak.conf; systemctl daemon-reload; systemctl start holdfast'
+    script = f'rm {directory}/soak.conf; systemctl daemon-reload; systemctl start {unit}'
     s.begin_outage(p.node, lambda: s.shell(p.node, script), lambda: True)
 
 
@@ -718,8 +719,8 @@ def restart_daemon(s, p):
 
 
 def stop_daemon(s, p):
-    s.shell(p.node, 'systemctl stop --no-block holdfast')
-    script = 'systemctl start --no-block holdfast'
+    s.shell(p.node, f'systemctl stop --no-block {s.rig.unit(p.node)}')
+    script = f'systemctl start --no-block {s.rig.unit(p.node)}'
     s.begin_outage(p.node, lambda: s.shell(p.node, script), lambda: True)
 
 

@@ -282,6 +282,8 @@ class DrySession(Session):
     def __init__(self, rig_class, kinds):
         rig = mock.MagicMock(
             names=[f'n{i + 1}' for i in range(rig_class.size)],
+            daemons=[f'n{i + 1}' for i in range(rig_class.size)],
+            unit=lambda node: 'holdfast',
             resources=select_resources(kinds),
             hosts=rig_class.hosts,
             excluded_actions=rig_class.excluded_actions,
