@@ -170,11 +170,9 @@ def other_host(s):
     return s.console(avoid=s.console())
 
 
-def admit_witness(s, name, fault=None):
-    """Adds or replaces the witness. After a failure, the administrator starts over once.
-
-    The oracles need holdfastd on every machine, so an added witness is then replaced with one that
-    has the cluster key.
+def join_witness(s, name, fault=None):
+    """Adds or replaces the witness, and returns the name of the replaced one or None. After a
+    failure, the administrator starts over once.
     """
     for attempt in fault, None:
         old = listed_witness(s)
@@ -192,9 +190,16 @@ def admit_witness(s, name, fault=None):
             if s.rig.path('n3', '/etc/holdfast/key').exists():
                 raise Violation('all-or-nothing', 'the refused machine has kept the key')
     expect_witness(s, name)
-    if not old:
+    return old
+
+
+def admit_witness(s, name, fault=None):
+    """The oracles need holdfastd on every machine, so an added witness is then replaced with one
+    that has the cluster key.
+    """
+    if not join_witness(s, name, fault):
         s.wait('the witness to vote', lambda: count_members(s) == [len(s.rig.names)] * len(HOSTS))
-        admit_witness(s, name)
+        join_witness(s, name)
     wait_for_agreement(s, s.rig.names)
 
 

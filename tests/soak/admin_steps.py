@@ -32,6 +32,7 @@ EXCLUDED_COMMANDS = {
     'needs a service that escapes; see tests/e2e/test_leaks.py': 'group clear-leak',
     'needs files that differ; see tests/e2e/test_standby.py': 'service check, service sync',
     'needs a database; see make soak T=postgres': 'postgres',
+    'needs a witness without `join`; see tests/e2e/test_witness.py': 'config ticket',
     'needs a second cluster; see tests/e2e/test_site_failover.py': 'site',
     'needs a quorum disk, which no rig has; see tests/e2e/test_qdisk.py': 'disk',
     'needs another cluster manager; see tests/e2e/test_cutover.py': 'cutover',
