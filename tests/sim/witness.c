@@ -58,6 +58,9 @@ static bool may_rotate_key(const struct schedule *s)
 	const struct core_config *c = &s->config;
 	uint32_t total = 0;
 
+	for (size_t i = 0; i < s->n_faults; i++)
+		if (s->faults[i].type == FAULT_REPLACE_DISK)
+			return false;
 	for (unsigned int i = 0; i < c->n_nodes; i++)
 		total += c->nodes[i].votes;
 	return !s->absent && !s->member_changes &&

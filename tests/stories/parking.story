@@ -198,6 +198,12 @@ story a group that has run elsewhere starts again on its old node (L31)
 	power off n1; wait 100ms; n0 runs r0 r1; clear starts
 	reconnect n0; within 3s g0 on n0; starts = 2; no event GROUP_UNPARKED
 
+story a witness without the cluster key vouches by its label (WT5)
+	a parkable group; give n2 keyless=yes; set on_disk[n2]=no; start; the network fails for 1s
+	restore n0 n2; within 1s g0 on n0; nothing was restarted
+	a parkable group; give n2 keyless=yes; set on_disk[n2]=no; start; the network fails for 1s; power off n2; boot n2
+	restore n0 n2; within 1s g0 on n0; no event GROUP_UNPARKED
+
 story a witness that has missed the takeover does not vouch (L31)
 	a parkable group; start; isolate n0; within 1s n1.view.members = {n1,n2}
 	isolate n1; wait 100ms; n2.g0.desired.owner = n0

@@ -72,6 +72,13 @@ story a current replica is promoted on the word of the witness (WT7)
 	started with a volume; power off n0 n1 n2; boot n1 n2; the replicas disconnect; wait 3s
 	g0 on n1
 
+story a witness with a new disk does not make the record of a volume current (WT7)
+	started with a volume; power off n0 n1 n2; the replicas disconnect
+	n1 gets a new disk; n2 gets a new disk; boot n0; wait 5s
+	n0.view.members = {n0,n1,n2}; n0.v0.maybe_stale
+	power off n0; boot n0; wait 5s
+	n0.view.members = {n0,n1,n2}; n0.v0.maybe_stale
+
 story no view is installed before the snapshot has arrived (WT6)
 	started; power off n0 n1; set lose_snapshots=yes; boot n1; wait 2s; n1.view.epoch = 0
 	set lose_snapshots=no; wait 2s; g0 on n1
