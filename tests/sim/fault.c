@@ -262,8 +262,8 @@ static bool is_stall_harmless(const struct world *w, const struct fault *f)
 	node_mask all = (node_mask)((1ULL << s->config.n_nodes) - 1);
 
 	if ((s->arbiter && !sim_arbiter_both_nodes_up(w)) || sim_qdisk_is_needed(w) ||
-	    sim_voters_are_reduced(w) || s->bpf_nodes != all || w->inv.disruptive_faults ||
-	    w->now < w->changing_until ||
+	    sim_voters_are_reduced(w) || (s->bpf_nodes | s->witnesses) != all ||
+	    sim_is_witness(w, f->node) || w->inv.disruptive_faults || w->now < w->changing_until ||
 	    stalled + stall_margin_us(s) >= s->config.stall_timeout_us)
 		return false;
 	for (uint32_t i = 0; i < s->n_faults; i++) {
@@ -491,6 +491,9 @@ void fault_begin(struct world *w, uint32_t index)
 	a->disruptive = is_disruptive_fault(w, f);
 	if (a->disruptive)
 		invariant_count_disruption(w, 1);
+	/* The witness sends no probes, so it regards a stalled daemon as unreachable. */
+	else if (w->s->witnesses && is_stall_fault(f->type))
+		w->changing_until = w->now + f->duration_us + recovery_view_change_bound(w);
 	apply_network_impairment(w, f, 1);
 	apply_arbiter_fault(w, f, 1);
 	apply_node_fault(&w->node[f->node], f, 1);
