@@ -292,7 +292,7 @@ json_t *handle_fence_status(struct request_context *req)
 
 	core_get_self_info(req->core, req->now, &self);
 	for (uint8_t n = 0; n < config->n_nodes; n++)
-		if (config_runs_daemon(config, n))
+		if (!config->nodes[n].removed)
 			(void)json_array_append_new(servers, fence_target_to_json(req, n));
 	return json_pack("{s:I, s:s, s:s, s:s, s:b, s:s, s:b, s:b, s:o}", "now_wall_us",
 			 (json_int_t)clock_wall_us(), "cluster", config->cluster_name, "self",

@@ -22,6 +22,7 @@ from lib import (
     sh,
     trigger_failover,
 )
+from power import PoweredCluster
 from test_member_change import FakeServiceManager, apply_config
 from test_volumes import VolumeCluster, start_cluster
 from test_voters import shut_down, wait_problem
@@ -317,3 +318,30 @@ def test_two_clusters_share_a_witness(use_cluster):
     c.wait_group('n5', 'web', current=['n5'])
     assert c.status('n1')['view']['epoch'] == epoch
     trigger_failover(c, c.power_off)
+
+
+class FencedPair(Pair, PoweredCluster):
+    def __init__(self):
+        super().__init__()
+        del self.devices[f'bmc-{WITNESS}']
+        self.levels[WITNESS] = []
+
+
+@pytest.mark.slow
+def test_fenced_pair_fails_over_and_loses_its_witness(use_cluster):
+    c = use_cluster(FencedPair().up()).wait_healthy()
+    result = c.cli('n1', 'fence', 'off', WITNESS, '--yes', check=False)
+    assert result.returncode and 'no node' not in result.stderr, result
+    owner = c.wait_stable()
+    c.crash(owner)
+    c.wait_group(other(owner), 'web', current=[other(owner)])
+    c.wait_healthy()
+
+    starts = len(c.events(other(owner), 'group-online'))
+    sh(*c.witness_command(WITNESS, 'remove', 'e2e'))
+    c.wait_members('n1', HOSTS)
+    with FakeServiceManager(c):
+        c.cli('n1', 'node', 'remove', WITNESS, '--yes')
+        c.wait_healthy()
+    assert [node['name'] for node in c.status('n2')['nodes']] == list(HOSTS)
+    assert len(c.events(other(owner), 'group-online')) == starts
