@@ -5,48 +5,6 @@
 #include <errno.h>
 #include <sys/mman.h>
 
-/* Each rate is several times what a sound cluster needs (docs/design/witness-service.md). */
-static const struct budget_rate budget_rates[BUDGET_COUNT_] = {
-	[BUDGET_HEARTBEATS_IN] = {.per_second = 4000, .burst = 1000},
-	[BUDGET_HEARTBEATS_OUT] = {.per_second = 4000, .burst = 1000},
-	[BUDGET_CHUNKS_IN] = {.per_second = 4000, .burst = 8 * WITNESS_CHUNKS_MAX},
-	[BUDGET_CHUNKS_OUT] = {.per_second = 500, .burst = 4 * WITNESS_CHUNKS_MAX},
-	[BUDGET_UNKNOWN_PEERS] = {.per_second = 40, .burst = 20},
-	[BUDGET_OFFERS] = {.per_second = 200, .burst = 100},
-	[BUDGET_NEW_ROUTES] = {.per_second = 20, .burst = 2 * NODES_MAX},
-	[BUDGET_WRITES] = {.per_second = 25, .burst = 50},
-};
-
-bool witness_cluster_spend(struct witness_cluster *cluster, enum witness_budget budget, uint32_t n)
-{
-	if (budget_spend(&cluster->budgets[budget], budget_rates[budget], n, cluster->service->now))
-		return true;
-	cluster->n_throttled++;
-	return false;
-}
-
-void witness_cluster_charge(struct witness_cluster *cluster, enum witness_budget budget, uint32_t n)
-{
-	budget_charge(&cluster->budgets[budget], budget_rates[budget], n, cluster->service->now);
-}
-
-void witness_cluster_log(struct witness_cluster *cluster, enum log_level level, const char *format,
-			 ...)
-{
-	unsigned int suppressed;
-	char text[512];
-	va_list arguments;
-
-	if (!log_ratelimit(&cluster->log_limit, cluster->service->now.us, &suppressed))
-		return;
-	if (suppressed > 0)
-		log_notice("cluster %s: %u messages were suppressed", cluster->id, suppressed);
-	va_start(arguments, format);
-	(void)vsnprintf(text, sizeof text, format, arguments);
-	va_end(arguments);
-	log_at_level(level, "cluster %s: %s", cluster->id, text);
-}
-
 static const char *get_object_name(void *userdata, enum event_name_kind kind, uint16_t index)
 {
 	const struct witness_settings *settings = userdata;
@@ -107,8 +65,7 @@ static ha_time get_write_time(const struct witness_cluster *cluster)
 {
 	if (!cluster->delayed_write || cluster->is_writing)
 		return HA_TIME_NEVER;
-	return budget_available_at(&cluster->budgets[BUDGET_WRITES], budget_rates[BUDGET_WRITES],
-				   1);
+	return witness_cluster_available_at(cluster, BUDGET_WRITES);
 }
 
 static void submit_write_if_due(struct witness_cluster *cluster)
@@ -146,7 +103,7 @@ bool witness_cluster_is_running(const struct witness_cluster *cluster)
 static void execute_action(struct witness_cluster *cluster, const struct core_action *action)
 {
 	if (action->type == CORE_ACTION_SEND) {
-		witness_heartbeats_send(cluster);
+		witness_routes_send_heartbeat(cluster);
 	} else if (action->type == CORE_ACTION_PERSIST) {
 		prepare_write(cluster);
 	} else if (action->type == CORE_ACTION_EVENT) {
@@ -236,7 +193,7 @@ void witness_cluster_adopt_core(struct witness_cluster *cluster)
 	/* Another machine may get the number of a removed node (J8). */
 	for (uint8_t n = 0; n < NODES_MAX; n++)
 		if (n >= settings->n_nodes || settings->nodes[n].removed)
-			witness_heartbeats_forget_node(cluster, n);
+			witness_routes_forget_node(cluster, n);
 	release_zero_pages(cluster->core, core_state_size());
 }
 
@@ -277,11 +234,18 @@ int witness_cluster_start(struct witness_cluster *cluster, const uint8_t *data, 
 	return 0;
 }
 
+void witness_cluster_discard_offers(struct witness_cluster *cluster, ha_time before)
+{
+	for (size_t i = 0; i < WITNESS_ASSEMBLIES; i++)
+		if (ha_time_before(cluster->offers[i].updated_at, before))
+			free(TAKE_PTR(cluster->offers[i].assembly));
+}
+
 void witness_cluster_stop(struct witness_cluster *cluster)
 {
 	for (uint8_t n = 0; n < NODES_MAX; n++)
-		witness_heartbeats_forget_node(cluster, n);
-	witness_snapshots_discard_offers(cluster, HA_TIME_NEVER);
+		witness_routes_forget_node(cluster, n);
+	witness_cluster_discard_offers(cluster, HA_TIME_NEVER);
 	free(TAKE_PTR(cluster->delayed_write));
 	free(TAKE_PTR(cluster->sealed));
 	cluster->core = core_free(cluster->core);

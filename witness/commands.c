@@ -195,7 +195,7 @@ static enum witness_exit add_cluster(const struct witness_ticket *ticket, bool j
 enum witness_exit witness_command_add(const struct witness_options *options)
 {
 	_cleanup_close_ int lock = -1;
-	struct witness_ticket ticket;
+	struct witness_ticket ticket = {};
 	enum witness_exit code;
 	int r;
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The event loop of the witness service, and its list of clusters. */
+/* The event loop of the witness service. */
 #include "witness/service.h"
 
 #include "lib/util/address.h"
@@ -29,134 +29,6 @@
 #define HOUSEKEEPING_US USEC_PER_SEC
 #define OFFER_IDLE_US	(3 * USEC_PER_SEC)
 #define STOP_WAIT_US	(5 * USEC_PER_SEC)
-
-/* ---- the list of clusters ---- */
-
-static struct witness_cluster *find_cluster(const struct witness_service *service, const char *id)
-{
-	for (unsigned int i = 0; i < service->n_clusters; i++)
-		if (strcmp(service->clusters[i]->id, id) == 0)
-			return service->clusters[i];
-	return NULL;
-}
-
-/* Adds an entry without a core. */
-static int append_cluster(struct witness_service *service, const char *id,
-			  struct witness_cluster **ret)
-{
-	struct witness_cluster *cluster;
-
-	if (service->n_clusters == WITNESS_CLUSTERS_MAX)
-		return -EUSERS;
-	cluster = calloc(1, sizeof *cluster);
-	if (!cluster)
-		return -ENOMEM;
-	cluster->service = service;
-	cluster->deadline = HA_TIME_NEVER;
-	memcpy(cluster->id, id, strnlen(id, sizeof cluster->id - 1));
-	service->clusters[service->n_clusters++] = cluster;
-	*ret = cluster;
-	return 0;
-}
-
-static void delete_cluster(struct witness_service *service, struct witness_cluster *cluster)
-{
-	unsigned int kept = 0;
-
-	for (unsigned int i = 0; i < service->n_clusters; i++)
-		if (service->clusters[i] != cluster)
-			service->clusters[kept++] = service->clusters[i];
-	service->n_clusters = kept;
-	free(cluster);
-}
-
-static void log_load_error(const char *id, int r)
-{
-	if (r == -EBADMSG)
-		log_err("cluster %s is not served: its state file is damaged. To replace the file, "
-			"let this witness join the cluster again",
-			id);
-	else if (r == -EPROTONOSUPPORT)
-		log_err("cluster %s is not served: a newer version has written its state file. "
-			"Upgrade holdfast-witness",
-			id);
-	else
-		log_err("cluster %s is not served: cannot load its state file: %s", id,
-			strerror(-r));
-}
-
-int witness_service_load(struct witness_service *service, const char *id, const uint8_t *data,
-			 size_t n)
-{
-	struct witness_cluster *cluster = find_cluster(service, id);
-	int r;
-
-	if (service->is_stopping)
-		return -ECONNREFUSED; /* The next start reads the file. */
-	if (cluster && cluster->is_removed)
-		return -EBUSY;
-	if (cluster && cluster->core)
-		return 0;
-	if (!cluster) {
-		r = append_cluster(service, id, &cluster);
-		if (r < 0) {
-			log_load_error(id, r);
-			return r;
-		}
-	}
-	cluster->error = witness_cluster_start(cluster, data, n);
-	if (cluster->error < 0)
-		log_load_error(id, cluster->error);
-	else
-		log_info("serving cluster %s", id);
-	return cluster->error;
-}
-
-void witness_service_unload(struct witness_service *service, const char *id)
-{
-	struct witness_cluster *cluster = find_cluster(service, id);
-
-	if (!cluster)
-		return;
-	log_notice("cluster %s was removed", id);
-	witness_cluster_stop(cluster);
-	cluster->is_removed = true;
-	if (!cluster->is_writing)
-		delete_cluster(service, cluster);
-}
-
-/* An error affects only this cluster, and shows in the status. */
-static void load_cluster_from_disk(struct witness_service *service, const char *id)
-{
-	struct witness_cluster *cluster;
-	_cleanup_free_ char *data = NULL;
-	size_t n;
-	int r = witness_file_read(id, &data, &n);
-
-	if (r < 0) {
-		log_load_error(id, r);
-		if (append_cluster(service, id, &cluster) >= 0)
-			cluster->error = r;
-		return;
-	}
-	service->now = clock_boottime();
-	if (witness_service_load(service, id, (const uint8_t *)data, n) < 0)
-		log_debug("continuing without cluster %s", id);
-}
-
-static int load_all_clusters(struct witness_service *service)
-{
-	_cleanup_(witness_id_list_done) struct witness_id_list ids = {};
-	int r = witness_file_list_ids(&ids);
-
-	if (r < 0) {
-		log_err("cannot read the state directory: %s", strerror(-r));
-		return r;
-	}
-	for (int i = 0; i < ids.n; i++)
-		load_cluster_from_disk(service, ids.entries[i]->d_name);
-	return 0;
-}
 
 /* ---- events ---- */
 
@@ -228,7 +100,7 @@ static void collect_finished_writes(struct witness_service *service)
 		struct witness_cluster *cluster = job->userdata;
 
 		if (cluster->is_removed)
-			delete_cluster(service, cluster);
+			witness_service_delete_cluster(service, cluster);
 		else
 			witness_cluster_finish_write(cluster, job);
 		free(job);
@@ -269,8 +141,8 @@ static void do_housekeeping(struct witness_service *service)
 		/* The sender repeats an offer once in each interval. */
 		uint64_t idle_us = OFFER_IDLE_US + cluster->ticket.settings.timing.timeout_us;
 
-		witness_heartbeats_expire_routes(cluster);
-		witness_snapshots_discard_offers(
+		witness_routes_expire(cluster);
+		witness_cluster_discard_offers(
 			cluster, (ha_time){ha_time_since(service->now, (ha_time){idle_us})});
 	}
 	log_report_dropped();
@@ -342,13 +214,6 @@ static int run_event_loop(struct witness_service *service)
 
 /* ---- start ---- */
 
-int witness_service_watch(struct witness_service *service, int fd)
-{
-	struct epoll_event event = {.events = EPOLLIN, .data.fd = fd};
-
-	return epoll_ctl(service->epoll_fd, EPOLL_CTL_ADD, fd, &event) < 0 ? -errno : 0;
-}
-
 static void tune_process(void)
 {
 	struct rlimit files;
@@ -417,7 +282,7 @@ static int watch_all_sources(struct witness_service *service)
 	if (service->epoll_fd < 0)
 		return -errno;
 	for (size_t i = 0; i < sizeof fds / sizeof *fds; i++) {
-		int r = witness_service_watch(service, fds[i]);
+		int r = witness_socket_watch(service->epoll_fd, fds[i]);
 
 		if (r < 0)
 			return r;
@@ -476,7 +341,7 @@ int witness_service_run(const struct sockaddr_storage *address, uint16_t port)
 		log_err("cannot start: %s", strerror(-r));
 		return r;
 	}
-	r = load_all_clusters(&service);
+	r = witness_service_load_all(&service);
 	if (r < 0)
 		return r;
 	log_notice("listening on UDP port %u", port);

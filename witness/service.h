@@ -117,6 +117,11 @@ struct witness_service {
 
 /* Runs the service in the state directory until SIGTERM or SIGINT. Returns 0 or -errno. */
 _must_check_ int witness_service_run(const struct sockaddr_storage *address, uint16_t port);
+
+/* ---- witness/cluster_list.c ---- */
+
+/* Loads all clusters of the state directory. It blocks on the disk. */
+_must_check_ int witness_service_load_all(struct witness_service *service);
 /*
  * Begins to serve the cluster whose state file has these bytes, unless it is served already.
  * Returns 0, -EBUSY if the call must be repeated, or another -errno.
@@ -124,8 +129,9 @@ _must_check_ int witness_service_run(const struct sockaddr_storage *address, uin
 _must_check_ int witness_service_load(struct witness_service *service, const char *id,
 				      const uint8_t *data, size_t n);
 void witness_service_unload(struct witness_service *service, const char *id);
-/* Makes the event loop read from `fd` until the descriptor is closed. */
-_must_check_ int witness_service_watch(struct witness_service *service, int fd);
+/* Frees a removed cluster, which has no write in progress. */
+void witness_service_delete_cluster(struct witness_service *service,
+				    struct witness_cluster *cluster);
 
 /* ---- witness/cluster.c ---- */
 
@@ -140,6 +146,14 @@ void witness_cluster_run_timers(struct witness_cluster *cluster);
 void witness_cluster_finish_write(struct witness_cluster *cluster, const struct witness_write *job);
 /* Must follow each creation or replacement of the core. */
 void witness_cluster_adopt_core(struct witness_cluster *cluster);
+/* Frees the incomplete offers whose newest chunk has arrived before `before`. */
+void witness_cluster_discard_offers(struct witness_cluster *cluster, ha_time before);
+
+/* ---- witness/cluster_limits.c ---- */
+
+/* Returns the time from which one token is available. */
+ha_time witness_cluster_available_at(const struct witness_cluster *cluster,
+				     enum witness_budget budget);
 /* Spends `n` tokens of a budget. If the result is false, the caller drops the work. */
 bool witness_cluster_spend(struct witness_cluster *cluster, enum witness_budget budget, uint32_t n);
 /* Spends `n` tokens for work that has been done, even if the budget goes into debt. */
@@ -153,17 +167,30 @@ void witness_cluster_log(struct witness_cluster *cluster, enum log_level level, 
 
 void witness_heartbeats_receive(struct witness_cluster *cluster, const struct hb_decoded *decoded,
 				const struct witness_datagram *datagram);
+
+/* ---- witness/routes.c ---- */
+
+bool witness_path_has_route(const struct witness_path *path, const struct witness_route *route);
+/* Notes that a heartbeat which is newer than all others on this link has come by `route`. */
+void witness_routes_learn(struct witness_cluster *cluster, struct witness_path *path,
+			  const struct witness_route *route);
+/*
+ * Answers a heartbeat from an address that is not a route with the newest heartbeat. The sender may
+ * be a node that has lost its state, and that learns of the loss only from our echo (P6).
+ */
+void witness_routes_answer_unknown_peer(struct witness_cluster *cluster, uint8_t link,
+					const struct witness_route *route);
 /* Sends the core's heartbeat by every known route. */
-void witness_heartbeats_send(struct witness_cluster *cluster);
+void witness_routes_send_heartbeat(struct witness_cluster *cluster);
 /* Returns the path of `node` that has this route, or NULL. */
-const struct witness_path *witness_heartbeats_find_path(const struct witness_cluster *cluster,
-							uint8_t node,
-							const struct witness_route *route);
+const struct witness_path *witness_routes_find_path(const struct witness_cluster *cluster,
+						    uint8_t node,
+						    const struct witness_route *route);
 /* Returns the socket for sending on `path`, which may be NULL for an unknown address. */
-int witness_heartbeats_get_socket(const struct witness_cluster *cluster,
-				  const struct witness_path *path);
-void witness_heartbeats_expire_routes(struct witness_cluster *cluster);
-void witness_heartbeats_forget_node(struct witness_cluster *cluster, uint8_t node);
+int witness_routes_get_socket(const struct witness_cluster *cluster,
+			      const struct witness_path *path);
+void witness_routes_expire(struct witness_cluster *cluster);
+void witness_routes_forget_node(struct witness_cluster *cluster, uint8_t node);
 
 /* ---- witness/snapshots.c ---- */
 
@@ -172,8 +199,6 @@ void witness_snapshots_receive_offer(struct witness_cluster *cluster,
 				     const struct witness_route *route);
 void witness_snapshots_answer_fetch(struct witness_cluster *cluster, uint8_t node,
 				    const struct witness_route *route);
-/* Frees the incomplete offers whose newest chunk has arrived before `before`. */
-void witness_snapshots_discard_offers(struct witness_cluster *cluster, ha_time before);
 
 /* ---- witness/report.c ---- */
 

@@ -9,13 +9,6 @@
 
 /* ---- offers ---- */
 
-void witness_snapshots_discard_offers(struct witness_cluster *cluster, ha_time before)
-{
-	for (size_t i = 0; i < WITNESS_ASSEMBLIES; i++)
-		if (ha_time_before(cluster->offers[i].updated_at, before))
-			free(TAKE_PTR(cluster->offers[i].assembly));
-}
-
 /* Returns the node's entry, or else the one that has been idle for the longest time. */
 static struct witness_incoming_offer *choose_entry(struct witness_cluster *cluster, uint8_t node)
 {
@@ -87,7 +80,7 @@ void witness_snapshots_receive_offer(struct witness_cluster *cluster,
 	int r;
 
 	/* A recording that is sent from elsewhere must not displace the chunks of a real offer. */
-	if (!witness_heartbeats_find_path(cluster, decoded->from, route))
+	if (!witness_routes_find_path(cluster, decoded->from, route))
 		return;
 	if (!witness_cluster_spend(cluster, BUDGET_CHUNKS_IN, 1))
 		return;
@@ -123,7 +116,7 @@ static unsigned int spend_reply_budget(struct witness_cluster *cluster, bool is_
 void witness_snapshots_answer_fetch(struct witness_cluster *cluster, uint8_t node,
 				    const struct witness_route *route)
 {
-	const struct witness_path *path = witness_heartbeats_find_path(cluster, node, route);
+	const struct witness_path *path = witness_routes_find_path(cluster, node, route);
 	const struct sealed_snapshot sealed = {.id = core_witness_get_label(cluster->core)->id,
 					       .data = cluster->sealed,
 					       .n = cluster->n_sealed};
@@ -142,8 +135,7 @@ void witness_snapshots_answer_fetch(struct witness_cluster *cluster, uint8_t nod
 		size_t n =
 			witness_encode_next_chunk(reply, &cluster->limits, &cluster->key, datagram);
 
-		witness_socket_send(witness_heartbeats_get_socket(cluster, path), route, datagram,
-				    n);
+		witness_socket_send(witness_routes_get_socket(cluster, path), route, datagram, n);
 	}
 	cluster->n_chunks_sent = reply->n_sent;
 }

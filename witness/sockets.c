@@ -7,6 +7,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <sys/time.h>
 
 /* After a restart, all nodes of all clusters send to the shared socket at once. */
@@ -86,6 +87,13 @@ int witness_socket_connect(const struct witness_route *route, uint16_t port)
 	if (connect(fd, &route->remote.any, get_address_size(&route->remote)) < 0)
 		return -errno;
 	return TAKE_FD(fd);
+}
+
+int witness_socket_watch(int epoll_fd, int fd)
+{
+	struct epoll_event event = {.events = EPOLLIN, .data.fd = fd};
+
+	return epoll_ctl(epoll_fd, EPOLL_CTL_ADD, fd, &event) < 0 ? -errno : 0;
 }
 
 static void read_control_message(const struct cmsghdr *c, uint64_t wall_us,

@@ -40,6 +40,8 @@ struct witness_datagram {
 _must_check_ int witness_socket_listen(const struct sockaddr_storage *address);
 /* Opens a socket that receives only the datagrams of `route`. Returns it or -errno. */
 _must_check_ int witness_socket_connect(const struct witness_route *route, uint16_t port);
+/* Makes `epoll_fd` report input on `fd` until that is closed. Returns 0 or -errno. */
+_must_check_ int witness_socket_watch(int epoll_fd, int fd);
 /* Reads the waiting datagrams of either kind of socket, and returns their number. */
 unsigned int witness_socket_receive(int fd, struct witness_datagram ret[WITNESS_RECEIVE_BATCH]);
 /* Sends a datagram through either kind of socket. An error counts as a loss in the network. */
