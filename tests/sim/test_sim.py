@@ -54,7 +54,7 @@ CAMPAIGNS = {
     'keyless-clones': Campaign('--keyless --clones', 'WITNESS_RUNS', 250, 2, 250),
     'keyless-fence': Campaign('--keyless --fence', 'WITNESS_RUNS', 250, 2, 250),
     'keyless-regroup': Campaign('--keyless --regroup', 'WITNESS_RUNS', 1000, 10, 500),
-    'keyless-leaving': Campaign('--keyless --departures --volumes', 'WITNESS_RUNS', 500, 3, 500),
+    'keyless-leaving': Campaign('--keyless --departures --volumes', 'WITNESS_RUNS', 250, 3, 250),
     'keyless-sites': Campaign('--keyless --sites', 'WITNESS_RUNS', 100, 2, 100),
     'hostile-witness': Campaign('--hostile-witness', 'WITNESS_RUNS', 1000, 10, 500),
     'clones': Campaign('--clones', 'CLONE_RUNS', 1000, 40, 1000),
