@@ -319,7 +319,9 @@ enum cli_exit cli_show_status(struct cli *cli, const struct cli_args *args)
 {
 	const struct view_option *view = parse_view_option(cli, args); /* before --watch starts */
 
-	if (view == &views[0] && !args->arg[0] && is_only_a_witness(cli))
+	/* With --local, the caller asks for holdfastd, and expects the status in its format. */
+	if (view == &views[0] && !args->arg[0] && !cli_has_option(args, "local") &&
+	    is_only_a_witness(cli))
 		return cli_show_once_or_periodically(cli, args, print_witness_status);
 	return cli_show_once_or_periodically(cli, args, print_status_view);
 }

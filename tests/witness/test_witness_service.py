@@ -345,6 +345,11 @@ def test_holdfast_status_shows_the_witness(witness, make_pairs):
     assert [entry['id'] for entry in json.loads(result.stdout)['clusters']] == [cluster_id]
     assert result.returncode == 1
 
+    # Programs such as holdfast-notify ask for the status of the local holdfastd.
+    local = [*command, '--local', '--json']
+    result = subprocess.run(local, env=environment, capture_output=True, check=False)
+    assert result.returncode == 3 and b'clusters' not in result.stdout
+
 
 @pytest.fixture
 def foreign_witness():
