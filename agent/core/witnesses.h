@@ -7,11 +7,19 @@
  * nothing in a cluster that has no such witness.
  */
 
-/* ---- agent/core/witness/witness_snapshot.c: a data node reads and replaces the snapshot ---- */
+/* ---- agent/core/witness/witness_held.c: what a data node knows about the snapshot ---- */
+/* Whether this incarnation of this node has offered the snapshot `id`. */
+bool snapshot_is_of_this_run(const struct core *c, const struct snapshot_id *id);
+/* Whether the witness has taken an offer that this node has made since it last read a snapshot. */
+bool snapshot_is_local_offer(const struct core *c);
+/* Whether this node has fetched the snapshot that the witness names. */
+bool snapshot_was_read(const struct core *c);
 /* Whether this node has the records of the snapshot that the witness names (WT6). */
 bool snapshot_is_merged(const struct core *c);
 /* Whether the witness names a snapshot whose seal this node has found invalid (WT9). */
 bool snapshot_is_unreadable(const struct core *c);
+
+/* ---- agent/core/witness/witness_snapshot.c: a data node reads and replaces the snapshot ---- */
 /* Makes this node fetch the snapshot again. */
 void snapshot_forget(struct core *c);
 void snapshot_on_fetched(struct core *c, const struct core_event *event);

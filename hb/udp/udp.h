@@ -273,11 +273,15 @@ void udp_receive_snapshot_chunk(struct udp_witness *witness, const struct hb_chu
 /* Stores the next complete snapshot in *ret. Returns false if there is none. */
 bool udp_next_snapshot(struct hb_udp *udp, struct hb_udp_message *ret);
 
-/* ---- hb/udp/udp.c ---- */
+/* ---- hb/udp/udp_tx.c ---- */
 
+/* Selects the key for signing outgoing datagrams. */
+void udp_choose_signing_key(struct hb_udp *udp, ha_time now);
 /* Sends `n` bytes of udp->out to the nodes in `to`, together with the queued probes. */
 void udp_send_on_link(struct hb_udp *udp, uint8_t link, size_t n, node_mask to);
 void udp_send_on_all_links(struct hb_udp *udp, size_t n, node_mask to);
+
+/* ---- hb/udp/udp.c ---- */
 
 /* An ICMP error that says that a host does not accept datagrams on a port. */
 struct udp_port_rejection {
@@ -293,8 +297,5 @@ struct udp_port_rejection {
  */
 bool udp_parse_icmp_rejection(const uint8_t *data, size_t n, const union udp_address *from,
 			      struct udp_port_rejection *ret);
-
-/* Selects the key for signing outgoing datagrams. */
-void udp_choose_signing_key(struct hb_udp *udp, ha_time now);
 
 #endif

@@ -38,7 +38,7 @@ PURE_FUNCTIONS = re.compile(
     '__ctype_b_loc|bsearch|qsort|_GLOBAL_OFFSET_TABLE_|__popcountdi2|__errno_location'
 )
 PURITY_EXCEPTIONS = {
-    r'agent/core/(core|reconfigure|snapshot)\.c': 'malloc|calloc|free',
+    r'agent/core/(core|reconfigure|snapshot|witness/witness_local)\.c': 'malloc|calloc|free',
     r'hb/.*': 'digest_[a-z]+|explicit_bzero',
     r'lib/util/digest\.c': 'nettle_[a-z0-9_]+|explicit_bzero',
     r'(agent/manager/report|agent/helpers/monitor|lib/status)/.*': 'malloc|calloc|free|'

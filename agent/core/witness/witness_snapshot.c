@@ -18,39 +18,6 @@ static const struct peer *get_witness(const struct core *c)
 
 /* ---- what this node knows about the witness's snapshot ---- */
 
-static bool is_of_this_run(const struct core *c, const struct snapshot_id *id)
-{
-	const struct snapshot_id *last = &c->witness.offer.id;
-
-	return id->number && id->node == c->self && id->incarnation == last->incarnation &&
-	       id->incarnation == local_hb(c)->incarnation && id->number <= last->number;
-}
-
-/* Whether the witness has taken an offer that this node has made since it last read a snapshot. */
-static bool has_local_offer(const struct core *c)
-{
-	const struct snapshot_id *held = &get_witness(c)->header.snapshot;
-
-	return is_of_this_run(c, held) && held->number > c->witness.offers_before_read;
-}
-
-static bool has_read_snapshot(const struct core *c)
-{
-	return c->witness.read.state != SNAPSHOT_NOT_READ &&
-	       snapshot_id_equal(&get_witness(c)->header.snapshot, &c->witness.read.id);
-}
-
-bool snapshot_is_merged(const struct core *c)
-{
-	return !get_witness(c)->header.snapshot.number || has_local_offer(c) ||
-	       (has_read_snapshot(c) && c->witness.read.state == SNAPSHOT_MERGED);
-}
-
-bool snapshot_is_unreadable(const struct core *c)
-{
-	return has_read_snapshot(c) && c->witness.read.state == SNAPSHOT_UNREADABLE;
-}
-
 void snapshot_forget(struct core *c)
 {
 	c->witness.read.state = SNAPSHOT_NOT_READ;
@@ -83,7 +50,7 @@ static bool is_config_ahead_of_snapshot(const struct core *c)
 {
 	const struct cluster_desired *sealed = &c->witness.read.cluster;
 
-	return has_read_snapshot(c) && !snapshot_is_unreadable(c) &&
+	return snapshot_was_read(c) && !snapshot_is_unreadable(c) &&
 	       get_newest_cluster_record(c)->config_generation > c->cfg.config_generation &&
 	       (sealed->config_hash == c->cfg.config_hash ||
 		sealed->config_generation < c->cfg.config_generation);
@@ -130,7 +97,7 @@ static void check_for_state_loss(struct core *c, const struct witness_snapshot *
 	struct known_incarnation own =
 		get_sealed_incarnation(&s->state, c->cfg.nodes[c->self].name);
 
-	if (!own.never_joined && !is_of_this_run(c, &s->id))
+	if (!own.never_joined && !snapshot_is_of_this_run(c, &s->id))
 		state_loss_on_sealed_incarnation(c, &own, s->state.lease_max_us);
 }
 
@@ -213,7 +180,7 @@ static ha_time next_fetch_at(const struct core *c)
 	if (c->witness.needs_evidence)
 		return ha_time_add(c->witness.fetched_at, gap_us);
 	if (!get_witness(c)->reachable || snapshot_is_merged(c) || snapshot_is_unreadable(c) ||
-	    (has_read_snapshot(c) && !may_merge_read_snapshot(c)))
+	    (snapshot_was_read(c) && !may_merge_read_snapshot(c)))
 		return HA_TIME_NEVER;
 	/* A view may be waiting for a snapshot that has just appeared. */
 	if (!snapshot_id_equal(held, &c->witness.fetched))
@@ -283,7 +250,7 @@ static bool is_last_offer_taken(const struct core *c)
 static bool is_last_offer_open(const struct core *c)
 {
 	return !is_last_offer_taken(c) && c->witness.offer.content == hash_offer_content(c) &&
-	       (has_local_offer(c) ||
+	       (snapshot_is_local_offer(c) ||
 		snapshot_id_equal(&get_witness(c)->header.snapshot, &c->witness.offer.base));
 }
 
