@@ -386,6 +386,7 @@ def test_root_acts_as_the_owner_of_the_state(foreign_witness, make_pairs, tmp_pa
 def test_runs_as_process_1_with_an_arbitrary_user(foreign_witness):
     os.chown(foreign_witness.state, 54321, 54321)
     program = shutil.copy(WITNESS, os.path.dirname(foreign_witness.state))
+    os.chmod(program, 0o755)  # as in the package, whatever the umask of the build
     container = ['unshare', '--pid', '--kill-child', '--setuid', '54321', '--setgid', '54321']
     foreign_witness.start(prefix=[*container, 'sh', '-c', f'shift; exec {program} "$@"', 'sh'])
     parent = foreign_witness.process.pid
