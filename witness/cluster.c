@@ -41,6 +41,7 @@ static void prepare_write(struct witness_cluster *cluster)
 
 	file->ticket = cluster->ticket;
 	file->has_state = true;
+	witness_routes_save(cluster, file);
 	file->label = *core_witness_get_label(cluster->core);
 	file->sealed = cluster->sealed;
 	file->n_sealed = cluster->n_sealed;
@@ -230,6 +231,7 @@ int witness_cluster_start(struct witness_cluster *cluster, const uint8_t *data, 
 	cluster->n_sealed = file->n_sealed;
 	cluster->deadline = now;
 	hb_keys_from_bytes(cluster->ticket.key, &cluster->key);
+	witness_routes_restore(cluster, file);
 	witness_cluster_adopt_core(cluster);
 	return 0;
 }

@@ -94,9 +94,7 @@ void witness_heartbeats_receive(struct witness_cluster *cluster, const struct hb
 
 	if (decoded->part != 0)
 		return;
-	if (!cluster->nodes[decoded->from])
-		cluster->nodes[decoded->from] = calloc(1, sizeof *node);
-	node = cluster->nodes[decoded->from];
+	node = witness_routes_ensure_node(cluster, decoded->from);
 	if (!node)
 		return;
 	path = &node->paths[decoded->link];

@@ -14,6 +14,13 @@
 
 /* ---- routes ---- */
 
+struct witness_node_state *witness_routes_ensure_node(struct witness_cluster *cluster, uint8_t node)
+{
+	if (!cluster->nodes[node])
+		cluster->nodes[node] = calloc(1, sizeof *cluster->nodes[node]);
+	return cluster->nodes[node];
+}
+
 static void drop_route(struct witness_cluster *cluster, struct witness_path *path)
 {
 	if (path->has_route && path->fd >= 0) {
@@ -21,6 +28,7 @@ static void drop_route(struct witness_cluster *cluster, struct witness_path *pat
 		cluster->n_sockets--;
 	}
 	path->has_route = false;
+	path->has_saved_route = false;
 }
 
 static void set_route(struct witness_cluster *cluster, struct witness_path *path,
@@ -109,6 +117,49 @@ void witness_routes_forget_node(struct witness_cluster *cluster, uint8_t node)
 	free(TAKE_PTR(cluster->nodes[node]));
 }
 
+/* ---- restarts ---- */
+
+static bool has_address(const struct witness_path *path)
+{
+	return path->has_route || path->has_saved_route;
+}
+
+void witness_routes_save(const struct witness_cluster *cluster, struct witness_file *file)
+{
+	file->n_routes = 0;
+	for (uint8_t k = 0; k < LINKS_MAX; k++) {
+		for (uint8_t n = 0; n < NODES_MAX; n++) {
+			const struct witness_node_state *node = cluster->nodes[n];
+
+			if (!node || !has_address(&node->paths[k]))
+				continue;
+			if (file->n_routes == WITNESS_SAVED_ROUTES_MAX)
+				return;
+			file->routes[file->n_routes++] =
+				(struct witness_saved_route){n, k, node->paths[k].route};
+		}
+	}
+}
+
+/*
+ * A restarted container may have a new MAC address. The nodes or their router would keep sending
+ * to the old one for up to a minute, unless the witness sends first.
+ */
+void witness_routes_restore(struct witness_cluster *cluster, const struct witness_file *file)
+{
+	for (uint8_t i = 0; i < file->n_routes; i++) {
+		const struct witness_saved_route *saved = &file->routes[i];
+		struct witness_node_state *node = witness_routes_ensure_node(cluster, saved->node);
+
+		if (!node)
+			continue;
+		node->paths[saved->link] = (struct witness_path){.has_saved_route = true,
+								 .route = saved->route,
+								 .fd = -1,
+								 .heard_at = cluster->service->now};
+	}
+}
+
 /* ---- sending ---- */
 
 static void send_on_link(struct witness_cluster *cluster, uint8_t link)
@@ -122,7 +173,7 @@ static void send_on_link(struct witness_cluster *cluster, uint8_t link)
 		if (!cluster->nodes[node])
 			continue;
 		path = &cluster->nodes[node]->paths[link];
-		if (!path->has_route || !witness_cluster_spend(cluster, BUDGET_HEARTBEATS_OUT, 1))
+		if (!has_address(path) || !witness_cluster_spend(cluster, BUDGET_HEARTBEATS_OUT, 1))
 			continue;
 		if (n == 0)
 			n = witness_encode_heartbeat(&cluster->sent, link, &cluster->limits,

@@ -23,6 +23,8 @@
 struct witness_path {
 	struct rx_position verified, unverified; /* the newest heartbeat of each kind */
 	bool has_route;
+	/* `route` is from the state file. It gets heartbeats, but is not trusted as a route. */
+	bool has_saved_route;
 	struct witness_route route;
 	int fd;		  /* With a route: its connected socket, or -1 for the shared one. */
 	ha_time heard_at; /* when a current heartbeat last came by the route */
@@ -170,6 +172,9 @@ void witness_heartbeats_receive(struct witness_cluster *cluster, const struct hb
 
 /* ---- witness/routes.c ---- */
 
+/* Returns the state of a node, which is created if necessary, or NULL if memory is short. */
+struct witness_node_state *witness_routes_ensure_node(struct witness_cluster *cluster,
+						      uint8_t node);
 bool witness_path_has_route(const struct witness_path *path, const struct witness_route *route);
 /* Notes that a heartbeat which is newer than all others on this link has come by `route`. */
 void witness_routes_learn(struct witness_cluster *cluster, struct witness_path *path,
@@ -180,7 +185,7 @@ void witness_routes_learn(struct witness_cluster *cluster, struct witness_path *
  */
 void witness_routes_answer_unknown_peer(struct witness_cluster *cluster, uint8_t link,
 					const struct witness_route *route);
-/* Sends the core's heartbeat by every known route. */
+/* Sends the core's heartbeat by every known or saved route. */
 void witness_routes_send_heartbeat(struct witness_cluster *cluster);
 /* Returns the path of `node` that has this route, or NULL. */
 const struct witness_path *witness_routes_find_path(const struct witness_cluster *cluster,
@@ -189,6 +194,9 @@ const struct witness_path *witness_routes_find_path(const struct witness_cluster
 /* Returns the socket for sending on `path`, which may be NULL for an unknown address. */
 int witness_routes_get_socket(const struct witness_cluster *cluster,
 			      const struct witness_path *path);
+/* Copies the routes into a state file, and back after a restart. */
+void witness_routes_save(const struct witness_cluster *cluster, struct witness_file *file);
+void witness_routes_restore(struct witness_cluster *cluster, const struct witness_file *file);
 void witness_routes_expire(struct witness_cluster *cluster);
 void witness_routes_forget_node(struct witness_cluster *cluster, uint8_t node);
 

@@ -19,12 +19,45 @@
 /* The service may create one more file while a command empties the directory. */
 #define REMOVE_TRIES 10
 
+static void codec_address(struct codec *c, union witness_address *address)
+{
+	bool is_ipv6 = address->any.sa_family == AF_INET6;
+
+	codec_bool(c, &is_ipv6);
+	if (c->is_reader)
+		address->any.sa_family = is_ipv6 ? AF_INET6 : AF_INET;
+	if (is_ipv6) {
+		codec_bytes(c, &address->in6.sin6_addr, sizeof address->in6.sin6_addr);
+		codec_bytes(c, &address->in6.sin6_port, sizeof address->in6.sin6_port);
+		codec_u32(c, &address->in6.sin6_scope_id);
+	} else {
+		codec_bytes(c, &address->in.sin_addr, sizeof address->in.sin_addr);
+		codec_bytes(c, &address->in.sin_port, sizeof address->in.sin_port);
+	}
+}
+
+static void codec_routes(struct codec *c, struct witness_file *file)
+{
+	codec_u8(c, &file->n_routes);
+	codec_validate(c, file->n_routes <= WITNESS_SAVED_ROUTES_MAX);
+	for (uint8_t i = 0; i < file->n_routes && !c->failed; i++) {
+		struct witness_saved_route *saved = &file->routes[i];
+
+		codec_u8(c, &saved->node);
+		codec_u8(c, &saved->link);
+		codec_validate(c, saved->node < NODES_MAX && saved->link < LINKS_MAX);
+		codec_address(c, &saved->route.remote);
+		codec_address(c, &saved->route.local);
+	}
+}
+
 static void codec_file_contents(struct codec *c, struct witness_file *file)
 {
 	codec_witness_ticket(c, &file->ticket);
 	codec_bool(c, &file->has_state);
 	if (!file->has_state)
 		return;
+	codec_routes(c, file);
 	codec_u64(c, &file->durable.generation);
 	codec_unpadded_state(c, &file->durable);
 	codec_snapshot_label(c, file->ticket.settings.n_nodes, &file->label);

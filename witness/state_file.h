@@ -10,18 +10,29 @@
 
 #include "include/ipc/witness.h"
 #include "include/witness_wire.h"
+#include "witness/sockets.h"
 
 #include <dirent.h>
 
-#define WITNESS_FILE_MAX (4096 + WITNESS_SEALED_MAX + 8192)
+#define WITNESS_FILE_MAX (4096 + 1024 + WITNESS_SEALED_MAX + 8192)
 
 /* An id is the cluster's name, a dot and the key id, because two clusters may have one name. */
 #define WITNESS_ID_SIZE (NAME_SIZE + 9)
+
+#define WITNESS_SAVED_ROUTES_MAX 16
+
+/* The last route of one link to a data node. */
+struct witness_saved_route {
+	uint8_t node, link;
+	struct witness_route route;
+};
 
 /* The contents of a state file. */
 struct witness_file {
 	struct witness_ticket ticket; /* with the newest settings */
 	bool has_state;		      /* False until the cluster's core has run. */
+	struct witness_saved_route routes[WITNESS_SAVED_ROUTES_MAX];
+	uint8_t n_routes;
 	struct snapshot_label label;
 	const uint8_t *sealed; /* After decoding, points into the file's bytes. */
 	uint32_t n_sealed;

@@ -479,13 +479,6 @@ class Keyless(Parking):
         super().__init__(kinds, source_tree)
         self.witness_keys = {'n3': os.urandom(32).hex()}
 
-    def make_host(self, name):
-        """The witness only answers, so the nodes would notice a new MAC address only after their
-        neighbour entries have expired (docs/witness.md). A real machine keeps its address."""
-        super().make_host(name)
-        if name in self.witness_keys:
-            self.ip(name, 'link set eth1 address 02:00:00:00:01:03')
-
 
 class Manual(Isolated):
     title = 'two nodes in manual mode, with isolated services'

@@ -392,6 +392,7 @@ static size_t encode_state_file(uint32_t n_sealed, uint8_t out[WITNESS_FILE_MAX]
 
 	file = (struct witness_file){.ticket = make_ticket(),
 				     .has_state = true,
+				     .n_routes = WITNESS_SAVED_ROUTES_MAX,
 				     .label = make_offer().label,
 				     .sealed = sealed,
 				     .n_sealed = n_sealed,
@@ -399,6 +400,12 @@ static size_t encode_state_file(uint32_t n_sealed, uint8_t out[WITNESS_FILE_MAX]
 						 .incarnation = 3,
 						 .n_nodes = 3,
 						 .node_names = {"n1", "n2", "w"}}};
+	for (uint8_t i = 0; i < file.n_routes; i++) {
+		const union witness_address address = {
+			.in6 = {AF_INET6, htons(7400 + i), 0, IN6ADDR_LOOPBACK_INIT, i}};
+
+		file.routes[i] = (struct witness_saved_route){i, 1, {address, address}};
+	}
 	n = witness_file_encode(&file, out);
 	assert_true(n > 0);
 	return (size_t)n;
@@ -414,6 +421,8 @@ TEST(state_file_detects_every_damage)
 	assert_int_equal(file.n_sealed, WITNESS_SEALED_MAX);
 	assert_int_equal(file.durable.incarnation, 3);
 	assert_int_equal(file.label.digest, 11);
+	assert_int_equal(ntohs(file.routes[15].route.remote.in6.sin6_port), 7415);
+	assert_int_equal(file.routes[15].route.local.in6.sin6_scope_id, 15);
 	n = encode_state_file(10, bytes);
 	for (size_t i = 0; i < n; i++) {
 		assert_int_equal(witness_file_decode(bytes, i, &file), -EBADMSG);

@@ -107,6 +107,24 @@ def test_restart_keeps_the_records_and_disturbs_no_pair(witness, make_pairs, sto
     wait_for(lambda: pair.nodes()[first]['suspended'], 'the node has the record of the witness')
 
 
+def test_restarted_witness_sends_first(witness):
+    """The nodes cannot reach a witness with a new MAC address until it has sent something."""
+    witness.start()
+    with contextlib.closing(Pairs(witness.port)) as pairs:
+        join_all(witness, list(pairs))
+        remotes = read_queues(witness).keys() - {UNCONNECTED}
+        witness.stop(signal.SIGKILL)
+    assert len(remotes) == 2
+    for remote in remotes:  # The second restart shows that a saved route is saved again.
+        with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as node:
+            node.bind(('127.0.0.1', int(remote.split(':')[1], 16)))
+            node.settimeout(30)
+            witness.start()
+            assert node.recvfrom(2048)[1] == ('127.0.0.1', witness.port)
+            assert witness.status()['clusters'][0]['state'] == 'silent'
+            witness.stop()
+
+
 def test_large_snapshot_passes_a_lossy_path(witness, make_pairs):
     witness.start()
     (pair,) = make_pairs(monitors=512)
