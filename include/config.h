@@ -559,6 +559,11 @@ _must_check_ int config_load_with_text(const char *path, struct config **ret,
 _must_check_ int config_load_text(const char *name, const char *text, struct config **ret,
 				  struct config_report *report);
 struct config *config_free(struct config *config);
+/*
+ * Replaces the configuration file atomically, and keeps the old one as PATH.previous. The mode is
+ * kept, except that other users lose their access if `text` has a witness key. Returns 0 or -errno.
+ */
+_must_check_ int config_replace_file(const char *path, const char *text);
 
 /*
  * Runs all checks that involve more than one value, such as lease enforcement, quorum and timing

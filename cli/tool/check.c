@@ -247,7 +247,7 @@ static char *keep_daemon_managed_section(const char *path, const char *text)
 
 static int replace_config_file(const char *path, const char *text)
 {
-	int r = file_replace_with_backup(path, text, strlen(text));
+	int r = config_replace_file(path, text);
 
 	if (r < 0) {
 		log_err("cannot write %s: %s", path, strerror(-r));

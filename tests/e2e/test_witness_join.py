@@ -64,8 +64,12 @@ def test_addition(use_cluster):
     assert not served_clusters(c) and not witness_key(c)
     c.run('n3', 'nft delete table inet f')
 
+    for node in 'n1', 'n2':
+        c.run(node, f'chmod 644 {CONFIG}')
     guide = Guide(c, 'witness.md')
     join(c, guide.custom(), 'n3', guide.custom())
+    for node in 'n1', 'n2':
+        assert c.run(node, f'stat -c %a {CONFIG}').strip() == '640'
     assert 'front' in c.wait_for('n3', 'holdfast status')
     guide.through('Check the witness')
     c.wait_healthy()

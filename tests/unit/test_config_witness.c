@@ -3,6 +3,7 @@
 
 #include "include/config.h"
 #include "include/core_config.h"
+#include "tests/unit/support.h"
 #include "tests/unit/test.h"
 
 #include <string.h>
@@ -105,4 +106,24 @@ TEST(key_is_hidden_from_viewers_and_differences)
 	config_free(b);
 	config_free(full);
 	config_free(alone);
+}
+
+static mode_t get_mode_after_replacing(mode_t mode, const char *text)
+{
+	struct stat st;
+
+	scratch_write("holdfast.conf", CLUSTER(""), mode);
+	assert_int_equal(config_replace_file(in_scratch("holdfast.conf"), text), 0);
+	assert_string_equal(scratch_read("holdfast.conf"), text);
+	assert_int_equal(stat(in_scratch("holdfast.conf"), &st), 0);
+	return st.st_mode & 07777;
+}
+
+TEST(file_with_a_key_is_closed_to_other_users)
+{
+	assert_int_equal(scratch_new(NULL), 0);
+	assert_int_equal(get_mode_after_replacing(0644, CLUSTER(WITH(KEY_A))), 0640);
+	assert_int_equal(get_mode_after_replacing(0600, CLUSTER(WITH(KEY_A))), 0600);
+	assert_int_equal(get_mode_after_replacing(0644, "# no witness_key\n" CLUSTER("")), 0644);
+	assert_int_equal(scratch_remove(NULL), 0);
 }

@@ -420,7 +420,7 @@ static int install_config_file(char *const *args, const char *text, bool managed
 	if (r < 0)
 		return reply_error("cannot write %s in %s: %s", CONFIG_APPLIED, args[0],
 				   strerror(-r));
-	r = file_replace_with_backup(args[1], contents, strlen(contents));
+	r = config_replace_file(args[1], contents);
 	return r < 0 ? reply_error("cannot write %s: %s", args[1], strerror(-r))
 		     : job_discard_pending(args, NULL);
 }
