@@ -22,7 +22,9 @@ class Isolation(Rig):
     def __init__(self, previous_release=False):
         super().__init__('holdfast_*.deb')
         self.docs = Path(TOP, 'docs')
+        self.daemon_nodes = HOSTS
         if previous_release:
+            self.daemon_nodes = self.members  # Its witness is a full node.
             build = Path(sh(f'{TOP}/tests/compat/build-previous-release').stdout.strip())
             self.packages = sorted(build.glob('holdfast_*.deb'))
             self.docs = build.absolute().parent / 'docs'
@@ -37,7 +39,7 @@ class Isolation(Rig):
     def enable_watchdogs(self):
         blocks = read_blocks(self.docs / 'service.md')
         commands = next(block.text for block in blocks if block.action == 'custom')
-        for node in self.members:
+        for node in self.daemon_nodes:
             self.run(node, commands.replace('/dev/watchdog', WATCHDOG))
             self.wait_members(node, self.members)
         self.wait_healthy()
@@ -55,7 +57,7 @@ class Isolation(Rig):
 
     def is_idle(self):
         """Also ends the quarantines and failure records that earlier trials have caused."""
-        node = self.members[-1]
+        node = self.daemon_nodes[-1]
         status = self.status(node)
         if not status or any(group['status'] != 'Online' for group in status['groups']):
             return False
