@@ -84,6 +84,9 @@ struct group_config {
 	char comment[128];
 	/* The administrator accepts that the group's services may run on two nodes at once. */
 	bool accept_split_brain_risk;
+	/* If `limits_failovers` is set, `failovers` replaces all other failover limits (G10). */
+	bool limits_failovers;
+	uint8_t failovers;
 	char **notify; /* Command to run when the group's role on this node changes, or NULL. */
 	uint64_t notify_timeout_us;
 	/* The group must run on a node that has a standby of the named database; "" if not set. */

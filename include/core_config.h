@@ -61,6 +61,12 @@ struct core_group_config {
 	/* The objects hash shows that the group can be parked, even to version 0.10.0 (L35). */
 	bool parking_hashed;
 	uint64_t failover_delay_us; /* how long a failover waits for an absent owner (L34) */
+	/*
+	 * If `limits_restarts` is set, `restarts` is the number of restarts in place after failures
+	 * of any kind, and replaces the limits of the group's resources and monitors (G18a).
+	 */
+	bool limits_restarts;
+	uint8_t restarts;
 	/* maximum number of failovers caused by failures within failover_window_us; 0: no limit */
 	uint8_t failover_limit;
 	uint64_t failover_window_us;

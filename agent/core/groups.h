@@ -53,6 +53,14 @@ void final_action_emit_power(struct core *c, enum final_action action,
  */
 void final_action_on_quorum_loss(struct core *c);
 
+/* ---- agent/core/group/restart_limit.c: one limit for the restarts of a group (G18a) ---- */
+/* Returns how many restarts count towards the limit now. */
+uint8_t restart_limit_used(const struct core *c, uint16_t group);
+/* Counts a restart. Returns false if the group has no limit of its own, or has reached it. */
+bool restart_limit_take(struct core *c, uint16_t group);
+/* Like restart_limit_take(), for a resource that has exited. It must no longer be ONLINE. */
+bool restart_limit_take_for_exit(struct core *c, uint16_t resource);
+
 /* ---- agent/core/group/parking.c: groups that outlast the lease (L30, L33) ---- */
 /* Whether the configuration lets an instance of the group outlast a lease, parked or stopping. */
 bool parking_may_outlast_lease(const struct core *c, uint16_t group);

@@ -399,6 +399,9 @@ struct group {
 	bool urgent;	 /* The stop is urgent because the lease is lost. */
 	bool exclusive;	 /* No other node can be running the group that is being started. */
 	bool restarting; /* A monitor's recovery is restarting the group in place. */
+	/* The restarts that count towards the group's limit, and the time of the last (G18a). */
+	uint8_t restarts;
+	ha_time restarted_at;
 	uint8_t failed_attempt;
 	uint8_t failed_cause; /* CAUSE_FAILURE or CAUSE_MONITOR */
 	/* for CAUSE_MONITOR: index of the monitor that failed the group, plus 1; 0: unknown */

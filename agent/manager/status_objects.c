@@ -381,7 +381,9 @@ json_t *status_group_to_json(const struct request_context *req, size_t index)
 		.enforcement = lease_enforcement_name(req, g), .uptime_us = info.online_us,
 		.parked = info.state == GROUP_PARKED, .maintenance = info.desired.maintenance,
 		.managed = !info.in_maintenance, .failovers = info.desired.failovers,
-		.failovers_total = req->shm->failovers[g], .failover_limit = config->failover_limit,
+		.failovers_total = req->shm->failovers[g],
+		.failover_limit =
+			config->limits_failovers ? config->failovers : config->failover_limit,
 		.blocked = group_block_to_json(req, &info),
 		.waits_for = awaited_group_name(req, &info),
 		.failed_on = status_node_names_json(req->config, info.failed_on),

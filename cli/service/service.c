@@ -85,6 +85,10 @@ static bool is_rejected_for(const struct service *s, const char *words)
 void service_make_compatible_plan(struct service *s, const char *subcommand)
 {
 	service_make_plan(s, subcommand);
+	if (strstr(s->plan.text, "restarts = ") && is_rejected_for(s, "unknown key \"restarts\"")) {
+		s->request.lacks_restart_limit = true;
+		service_make_plan(s, subcommand);
+	}
 	if (s->plan.best_effort && is_rejected_for(s, "unknown key \"best_effort_isolation\"")) {
 		service_forgo_isolation(s, "a node has an older version of Holdfast");
 		service_make_plan(s, subcommand);

@@ -216,7 +216,7 @@ void config_compute_failover_times(const struct config *config, struct config_fa
 uint64_t config_group_max_start_us(const struct config *config, uint16_t group, bool *ret_programs)
 {
 	/* One pass is enough, because a resource's dependencies have lower indexes. */
-	uint64_t end[RESOURCES_MAX] = {0}, last = 0;
+	uint64_t end[RESOURCES_MAX] = {0}, last = 0, slowest_us = 0;
 
 	*ret_programs = false;
 	for (uint16_t i = 0; i < config->n_resources; i++) {
@@ -229,8 +229,10 @@ uint64_t config_group_max_start_us(const struct config *config, uint16_t group, 
 		end[i] += resource->start_timeout_us * (resource->start_retries + 1U);
 		last = MAX(last, end[i]);
 		*ret_programs |= !resource_starts_quickly(resource);
+		if (!resource->fip)
+			slowest_us = MAX(slowest_us, resource->start_timeout_us);
 	}
-	return last;
+	return last + slowest_us * config->groups[group].restarts;
 }
 
 /* Prints milliseconds with one decimal: "1261.2". */

@@ -58,6 +58,8 @@ extern const struct config_type config_type_name, config_type_comment, config_ty
  * therefore keeps the hash that it had before the keys existed.
  */
 extern const struct config_type config_type_priorities, config_type_stickiness, config_type_weight;
+/* A number that may be absent. The related field is a bool that says whether it is present. */
+extern const struct config_type config_type_limit;
 extern const struct config_type config_type_disk_id, config_type_endpoints, config_type_group_site;
 extern const struct config_type config_type_size, config_type_instant, config_type_lvm_name,
 	config_type_text, config_type_notes, config_type_sealed, config_type_pair_mode,

@@ -180,6 +180,28 @@ static uint8_t choose_reset_action(const struct config *config, uint16_t group)
 }
 
 /*
+ * Lets the group's `failovers` replace the limits of its resources and monitors. Those limits also
+ * enforce a value of 0, which would mean "no limit" as the group's `failover_limit` (G10).
+ */
+static void apply_failover_limit(const struct config *config, uint16_t group,
+				 struct core_config *ret)
+{
+	uint8_t limit = config->groups[group].failovers;
+
+	ret->groups[group].failover_limit = limit;
+	for (uint16_t i = 0; i < ret->n_resources; i++)
+		if (ret->resources[i].group == group)
+			ret->resources[i].failovers = limit;
+	for (uint16_t i = 0; i < ret->n_monitors; i++) {
+		struct core_monitor_config *m = &ret->monitors[i];
+
+		if ((m->recovery == RECOVER_GROUP && m->target == group) ||
+		    (m->recovery == RECOVER_RESOURCE && ret->resources[m->target].group == group))
+			m->failovers = limit;
+	}
+}
+
+/*
  * Copies the groups, resources, monitors and exclusions into the core's configuration. memcpy()
  * works because each configuration struct begins with the corresponding struct of the core.
  */
@@ -218,6 +240,9 @@ static void objects_to_core(const struct config *config, struct core_config *ret
 	config_derive_purposes(config, ret);
 	for (uint16_t i = 0; i < config->n_monitors; i++)
 		monitor_to_core(config, &config->monitors[i], &ret->monitors[i]);
+	for (uint16_t i = 0; i < config->n_groups; i++)
+		if (config->groups[i].limits_failovers)
+			apply_failover_limit(config, i, ret);
 	for (uint8_t i = 0; i < config->n_exclusions; i++) {
 		ret->exclusions[i].absolute = config->exclusions[i].absolute;
 		memcpy(ret->exclusions[i].groups, config->exclusions[i].groups,

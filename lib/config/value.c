@@ -328,6 +328,19 @@ static void print_nonzero_duration(struct config_slot *slot)
 		print_duration(slot);
 }
 
+static int parse_limit(const struct config_slot *slot, const char *text,
+		       struct config_errmsg *errmsg)
+{
+	*(bool *)config_get_aux_field(slot) = true;
+	return parse_number(slot, text, errmsg);
+}
+
+static void print_limit(struct config_slot *slot)
+{
+	if (*(const bool *)config_get_aux_field(slot))
+		print_number(slot);
+}
+
 static int parse_failover_count(const struct config_slot *slot, const char *text,
 				struct config_errmsg *errmsg)
 {
@@ -549,6 +562,8 @@ TYPE(number32, NUMBER(4));
 TYPE(number64, NUMBER(8));
 TYPE(stickiness, OPTIONAL_NUMBER(4));
 TYPE(weight, OPTIONAL_NUMBER(1));
+TYPE(limit, .expect = "a number without quotes", .kinds = KIND_NUMBER, .width = 1,
+     .parse = parse_limit, .print = print_limit);
 TYPE(percent, PERCENT(4));
 TYPE(percent8, PERCENT(1));
 TYPE(duration, DURATION(8, 1));

@@ -75,6 +75,7 @@ VALUES = {
         autostart = false; failover = "manual"; failback = "auto"; failback_delay = "1s";
         park_timeout = "9s"; failover_delay = "1s";
         priorities = [ "n1:10", "n2:20" ]; stickiness = 5; failover_limit = 9;
+        restarts = 2; failovers = 2;
         failover_window = "1m"; start_after = [ "web" ]; start_after_same_node = true;
         start_wait = "9s"; start_wait_timeout = "continue"; stop_after = [ "web" ];
         stop_wait = "9s"; stop_wait_on = [ "node" ]; notify = {TRUE}; notify_timeout = "9s";

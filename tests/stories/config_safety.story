@@ -26,6 +26,15 @@ define a device of n2 cuts $what
 	put "{ name = 's'; agent = 'fence_y'; mechanism = '$what'; }," after "devices = ("
 	n2 is fenced by s
 
+story the limits of a group replace those of its resources and monitors (G10, G18a)
+	a cluster of three; add a program; g accepts the risk
+	add "monitors = ( { name = 'm'; type = 'link'; interface = 'eth0'; target = 'r'; \
+		failovers = 7; } );"
+	not core(n0).groups[g0].limits_restarts; core(n0).monitors[m0].failovers = 7
+	g has "restarts = 0; failovers = 0;"; core(n0).groups[g0].limits_restarts
+	core(n0).monitors[m0].failovers = 0; core(n0).resources[r0].failovers = 0
+	change "failovers = 0" to "failovers = 9"; core(n0).groups[g0].failover_limit = 9
+
 # ---- fencing ----
 
 story fencing settings are passed to the core

@@ -195,3 +195,40 @@ story a monitor without recovery settings triggers no action
 	two plain groups; add monitor m0; start all; clear n_stopped begun[n0]
 	m0 finds an error on n0; m0 finds an error on n0
 	n_stopped = 0; begun[n0] = 0; no event FINAL_ACTION MONITOR_SKIPPED
+
+# ---- one limit for the restarts of a group (G18a) ----
+
+define g0 may restart $count times
+	two plain groups; add check m0 of r1; give g0 limits_restarts=yes restarts=$count; start all
+define r1 crashes on $n: r1 ends on $n; wait 250ms
+
+story crashes and failed checks use up the same restarts
+	g0 may restart 3 times
+	r1 crashes on n0; m0 finds an error on n0; wait 250ms; last MONITOR_RESTART has arg[1] 2
+	r1 crashes on n0; g0 on n0
+	m0 finds an error on n0; within 1s g0 on n1; wait 250ms
+	for time in 1..3: m0 finds an error on n1; wait 250ms; g0 on n1
+	r1 crashes on n1; within 1s g0 on n2
+
+story a group without restarts fails over at its first crash
+	g0 may restart 0 times; r1 ends on n0; within 1s g0 on n1
+
+story failed starts use up the restarts that a crash has left
+	g0 may restart 3 times; set broken[n0]={r1}; r1 ends on n0; within 2s g0 on n1
+	event RESOURCE_START_FAILED 3 times
+
+story resources that end together count as one restart
+	two plain groups; give g0 limits_restarts=yes restarts=1; start all
+	set slow[n0]={r1}; r1 ends on n0; wait a moment; r0 ends on n0
+	set slow[n0]={}; r1 succeeds on n0; wait 1s; g0 on n0
+	r0 ends on n0; within 1s g0 on n1
+
+story restarts are forgotten after the group has worked for a while
+	two plain groups; give g0 limits_restarts=yes restarts=1; configure failure_expiry_us=2s
+	start all; for time in 1..3: r1 crashes on n0; wait 3s; g0 on n0
+	r1 crashes on n0; r1 ends on n0; within 1s g0 on n1
+
+story a check that is slower than the expiry still uses up the restarts
+	two plain groups; add check m0 of r1; give g0 limits_restarts=yes restarts=1
+	configure failure_expiry_us=2s; start all
+	m0 finds an error on n0; wait 3s; m0 finds an error on n0; within 1s g0 on n1

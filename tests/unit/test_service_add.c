@@ -223,6 +223,25 @@ TEST(failover_delay_follows_the_services_of_the_group)
 	assert_lacks(plan("remove-service", text, "'clone': false"), "failover_delay");
 }
 
+/* G18a */
+TEST(service_has_one_limit_for_its_restarts)
+{
+	static const char fields[] = ADDRESS ", 'isolate': true, 'url': 'http://10.0.0.100/'";
+	static const char own_limit[] =
+		WITH_WITNESS "groups = ( { name = \"web\"; resources = ( { type = \"fip\"; name = "
+			     "\"ip\"; address = \"10.0.0.100/24\"; start_retries = 2; } ); } );\n";
+	const char *text = plan("add-service", WITH_WITNESS, fields);
+
+	assert_has(text, "restarts = 1;");
+	assert_lacks(strstr(text, "monitors"), "restarts");
+	text = plan("add-service", WITH_WITNESS,
+		    format_text("%s, 'lacks_restart_limit': true", fields));
+	assert_ptr_equal(strstr(text, "restarts"), strstr(strstr(text, "monitors"), "restarts"));
+	text = plan("add-service", own_limit, fields);
+	assert_ptr_equal(strstr(text, "restarts"), strstr(strstr(text, "monitors"), "restarts"));
+	assert_has(text, "restarts = 1;");
+}
+
 #define DECLINED    "'not_isolated_because': 'of an option'"
 #define BEST_EFFORT "isolate_on_quorum_loss = true; best_effort_isolation = true;"
 #define FENCED_NODE(n)                                        \

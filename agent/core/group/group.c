@@ -171,6 +171,7 @@ static void set_group_goal(struct core *c, uint16_t group, bool run)
 	g->goal_since = c->now;
 	if (run)
 		g->last_request = record->request;
+	g->restarts = 0;
 	for (uint16_t i = g->first; i < g->first + g->n; i++) {
 		c->groups.resources[i].restart = c->groups.resources[i].stop_overruled = false;
 		c->groups.resources[i].retried = false;
@@ -278,12 +279,14 @@ static void apply_new_attempt(struct core *c, uint16_t group)
 			 * Reset the counters, since the cause of the failure may have gone away by
 			 * now (G20).
 			 */
-			r->failures = r->losses = 0;
+			r->failures = r->losses = g->restarts = 0;
 		}
 		if (!requested || !g->run)
 			continue;
-		if (r->state == RESOURCE_START_FAILED || r->halted)
+		if (r->state == RESOURCE_START_FAILED || r->halted) {
 			reset_resource_failures(r);
+			g->restarts = 0;
+		}
 		overrule_pending_stop(c, group, i);
 	}
 }
@@ -636,7 +639,8 @@ static void on_start_finished(struct core *c, uint16_t index, enum resource_resu
 {
 	struct resource *r = &c->groups.resources[index];
 	const struct core_resource_config *cfg = &c->cfg.resources[index];
-	bool ok = result == RESOURCE_RESULT_OK && !r->killed;
+	const struct group *g = &c->groups.entries[cfg->group];
+	bool ok = result == RESOURCE_RESULT_OK && !r->killed, is_wanted = g->run && !r->stop;
 	struct event *e = core_log_resource_event(
 		c, ok ? EVENT_RESOURCE_ONLINE : EVENT_RESOURCE_START_FAILED, index);
 
@@ -646,9 +650,16 @@ static void on_start_finished(struct core *c, uint16_t index, enum resource_resu
 	/* The start may have failed because it was blocked, so the failure is not counted (L30). */
 	if (ok || core_group_is_parked(c, cfg->group))
 		return;
+	/* A restart leaves `failures` as it is, so that no node takes the start as given up. */
+	if (is_wanted && !cfg->address && r->failures == cfg->start_retries &&
+	    restart_limit_take(c, cfg->group)) {
+		log_resource_retry(c, index, g->restarts, c->cfg.groups[cfg->group].restarts,
+				   false);
+		return;
+	}
 	if (r->failures < UINT8_MAX)
 		r->failures++;
-	if (c->groups.entries[cfg->group].run && !r->stop && r->failures <= cfg->start_retries)
+	if (is_wanted && r->failures <= cfg->start_retries)
 		log_resource_retry(c, index, r->failures, cfg->start_retries, false);
 }
 
@@ -783,13 +794,16 @@ void group_on_resource_done(struct core *c, const struct core_event *event)
 /*
  * Returns whether a resource that has exited unexpectedly may be restarted in place. A restart is
  * allowed `start_retries` times, but at least once (G18). A floating IP is never restarted in
- * place, because its driver has already tried to restore the address.
+ * place, because its driver has already tried to restore the address. If the group has a limit of
+ * its own, that limit decides, and the restart is counted (G18a).
  */
 static bool may_restart_lost_resource(struct core *c, uint16_t index)
 {
 	const struct core_resource_config *cfg = &c->cfg.resources[index];
 	struct resource *r = &c->groups.resources[index];
 
+	if (c->cfg.groups[cfg->group].limits_restarts)
+		return !cfg->address && restart_limit_take_for_exit(c, index);
 	if (c->cfg.failure_expiry_us &&
 	    ha_time_since(c->now, r->started) >= c->cfg.failure_expiry_us)
 		r->losses = 0;

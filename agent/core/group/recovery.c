@@ -136,6 +136,24 @@ static unsigned int monitor_failover_limit(const struct core *c,
 	return group == UINT16_MAX ? c->cfg.n_nodes : c->cfg.groups[group].n_nodes;
 }
 
+/* Whether the limit of the target's group replaces the monitor's own `restarts` (G18a). */
+static bool uses_group_restart_limit(const struct core *c, const struct core_monitor_config *cfg)
+{
+	uint16_t group = recovery_target_group(c, cfg);
+
+	return group != UINT16_MAX && c->cfg.groups[group].limits_restarts;
+}
+
+static bool has_restarts_left(const struct core *c, uint16_t monitor)
+{
+	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
+	uint16_t group = recovery_target_group(c, cfg);
+
+	if (uses_group_restart_limit(c, cfg))
+		return restart_limit_used(c, group) < c->cfg.groups[group].restarts;
+	return c->monitors.entries[monitor].restarts < cfg->restarts;
+}
+
 /* Whether the coordinator would assign the group to another node. */
 static bool group_could_fail_over(const struct core *c, uint16_t group)
 {
@@ -162,7 +180,7 @@ static enum recovery_step next_recovery_step(const struct core *c, uint16_t moni
 	bool has_target = cfg->recovery != RECOVER_NOTHING &&
 			  (cfg->recovery != RECOVER_NODE || any_group_steadily_online(c));
 
-	if (has_target && m->restarts < cfg->restarts)
+	if (has_target && has_restarts_left(c, monitor))
 		return RECOVERY_RESTART;
 	if (has_target && m->failovers < monitor_failover_limit(c, cfg) &&
 	    target_could_fail_over(c, cfg))
@@ -212,11 +230,19 @@ static void restart_resource(struct core *c, uint16_t index, uint16_t monitor)
 static void restart_recovery_target(struct core *c, uint16_t monitor)
 {
 	const struct core_monitor_config *cfg = &c->cfg.monitors[monitor];
+	struct monitor *m = &c->monitors.entries[monitor];
+	uint16_t group = recovery_target_group(c, cfg);
+	uint8_t number = (uint8_t)(m->restarts + 1), limit = cfg->restarts;
 
-	c->monitors.entries[monitor].restarts++;
-	struct event *e = core_log_monitor(c, EVENT_MONITOR_RESTART, monitor,
-					   c->monitors.entries[monitor].restarts, cfg->restarts);
-	e->group = recovery_target_group(c, cfg);
+	if (uses_group_restart_limit(c, cfg)) {
+		(void)restart_limit_take(c, group); /* next_recovery_step() has checked it. */
+		number = c->groups.entries[group].restarts;
+		limit = c->cfg.groups[group].restarts;
+	}
+	if (m->restarts < UINT8_MAX)
+		m->restarts++;
+	struct event *e = core_log_monitor(c, EVENT_MONITOR_RESTART, monitor, number, limit);
+	e->group = group;
 	e->resource = recovery_target_resource(cfg);
 	if (cfg->recovery == RECOVER_RESOURCE) {
 		restart_resource(c, cfg->target, monitor);

@@ -139,7 +139,10 @@ static void serialize_group_config(struct codec *c, struct core_group_config *g)
 	bool resets = g->reset_action != FINAL_NONE;
 	codec_bit(c, &flags, &resets);
 	codec_bit(c, &flags, &g->parking_hashed);
+	codec_bit(c, &flags, &g->limits_restarts);
 	codec_bits_end(c, &flags);
+	if (g->limits_restarts)
+		codec_u8(c, &g->restarts);
 	if (resets)
 		codec_u8(c, &g->reset_action);
 	if (waits) {

@@ -322,6 +322,7 @@ FIELD(plan_request, FLAG, manual_mode)
 FIELD(plan_request, TEXT, not_isolated_because) /* leaves out best-effort isolation (K26) */
 FIELD(plan_request, FLAG, read_only_shares)
 FIELD(plan_request, FLAG, delay_needs_parking) /* A node has version 0.10.0. */
+FIELD(plan_request, FLAG, lacks_restart_limit) /* A node rejects the group's key `restarts`. */
 FIELD(plan_request, NUMBER, start_limit_us) /* the longest timeouts of the units; 0: unknown */
 FIELD(plan_request, NUMBER, stop_limit_us)
 FIELD(plan_request, FLAG, local_data)

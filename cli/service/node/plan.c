@@ -430,6 +430,33 @@ static void print_check(const struct health_check *check, FILE *out)
 		confwrite_print(out, " ];");
 }
 
+/* Returns whether the group's resources or monitors limit their restarts with their own keys. */
+static bool has_own_restart_limits(const struct config *config, uint16_t group)
+{
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (config->resources[i].group == group && config->resources[i].start_retries)
+			return true;
+	for (uint16_t i = 0; i < config->n_monitors; i++)
+		if (config->monitors[i].recovery != RECOVER_NOTHING &&
+		    config_get_monitor_group(config, &config->monitors[i]) == group)
+			return true;
+	return false;
+}
+
+/*
+ * Returns whether the group's key `restarts` applies to the service. That key is not added to a
+ * group in which it would override the administrator's own limits (G18a).
+ */
+static bool uses_group_restart_limit(const struct service *s)
+{
+	const struct resource_config *member = find_unit(s->config, s->in.unit) ?: s->fip;
+
+	if (member && s->config->groups[member->group].limits_restarts)
+		return true;
+	return !s->in.lacks_restart_limit && !find_unit(s->config, s->in.unit) &&
+	       !(member && has_own_restart_limits(s->config, member->group));
+}
+
 static void add_monitor(const struct service *s, const struct planned_check *planned, bool clone,
 			char **text)
 {
@@ -450,9 +477,10 @@ static void add_monitor(const struct service *s, const struct planned_check *pla
 	confwrite_print(out, strcmp(check->type, "http") == 0
 				     ? "\n\t  interval = \"5s\"; timeout = \"4s\";"
 				     : "\n\t  interval = \"15s\"; timeout = \"8s\";");
-	confwrite_print(out, " retries = 2; restarts = %u; first_wait = \"%us\";",
-			(unsigned int)!clone,
+	confwrite_print(out, " retries = 2; first_wait = \"%us\";",
 			clone ? 10 : MIN(MAX(s->start_limit_s, 10), FIRST_WAIT_MAX_S));
+	if (!clone && !uses_group_restart_limit(s))
+		confwrite_print(out, " restarts = 1;");
 	if (s->progress_timeout && !clone)
 		confwrite_print(out, "\n\t  progress_timeout = \"%s\";", s->progress_timeout);
 	confwrite_print(out, " }");
@@ -467,6 +495,14 @@ static void add_url_monitor(const struct service *s, bool clone, char **text)
 	planned.check.type = "http";
 	planned.check.url = s->in.url;
 	add_monitor(s, &planned, clone, text);
+}
+
+/* Replaces a key of the group. The text becomes NULL if the entry of the group is not found. */
+static void replace_group_key(char **text, const char *group, const char *key, const char *setting)
+{
+	_cleanup_free_ char *old = *text;
+
+	*text = old ? config_text_replace_key(old, group, NULL, key, setting) : NULL;
 }
 
 /* Returns the new text, or NULL if the entry of the group was not found. */
@@ -485,6 +521,9 @@ static char *add_service_to_text(const struct service *s, enum mode mode)
 	(void)check_alloc(fclose(out) == 0 ? entry : NULL);
 	text = s->fip ? config_text_add_entry(s->in.text, get_group_name(s), "resources", entry)
 		      : config_text_add_entry(s->in.text, NULL, "groups", entry);
+	if (mode != MODE_CLONE && uses_group_restart_limit(s) &&
+	    !(s->fip && s->config->groups[s->fip->group].limits_restarts))
+		replace_group_key(&text, get_group_name(s), "restarts", "restarts = 1; ");
 	if (*s->in.url)
 		add_url_monitor(s, mode == MODE_CLONE, &text);
 	return text;
@@ -1089,11 +1128,10 @@ static struct plan plan_removal(struct service *s)
 		if (!whole && is_resource_of_service(s, r, unit))
 			remove_entry(&text, group, "resources", r->name);
 	}
-	/* The delay was chosen for a service. An address gains nothing from it. */
-	if (text && !whole && is_last_service(s, unit)) {
-		_cleanup_free_ char *old = text;
-
-		text = config_text_replace_key(old, group, NULL, "failover_delay", "");
+	/* These keys were chosen for a service. An address gains nothing from them. */
+	if (!whole && is_last_service(s, unit)) {
+		replace_group_key(&text, group, "failover_delay", "");
+		replace_group_key(&text, group, "restarts", "");
 	}
 	next = parse_edited_text(s, text);
 	if (!next)
