@@ -52,3 +52,14 @@ def test_secrets_stay_out_of_events_and_reports(use_cluster):
     report = 'holdfast report --force /root/report %s; tar -xzOf /root/report'
     assert 'CANARY' not in c.run('n1', report % '')
     assert 'CANARY' in c.run('n1', report % '--service-logs')
+
+
+def test_talkative_service_does_not_silence_holdfast(use_cluster):
+    """journald limits the rate of each unit, and resource processes run in that of holdfastd."""
+    c = use_cluster(Machines(nodes=1)).up()
+    c.write('n1', '/etc/start', 'seq 100000; echo finished\n')
+    c.write('n1', '/etc/holdfast/holdfast.conf', CONFIG)
+    c.run('n1', 'chmod 644 /etc/start; holdfast keygen /etc/holdfast/key; systemctl start holdfast')
+    c.wait_for('n1', 'holdfast group is-active web')
+    c.wait_for('n1', 'journalctl --sync; holdfast group stop web --wait')
+    c.wait_for('n1', 'journalctl -n 50 -t holdfastd | grep "group web has stopped"')
