@@ -2,6 +2,7 @@
 /* Helpers for all commands: exiting, error messages, JSON output and option values. */
 #include "cli/cli.h"
 #include "cli/text.h"
+#include "lib/util/clock.h"
 #include "lib/util/file.h"
 #include "lib/util/parse.h"
 
@@ -13,6 +14,7 @@
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
+#include <time.h>
 #ifdef HF_COVERAGE
 #include <gcov.h>
 #endif
@@ -257,4 +259,34 @@ uint64_t cli_option_duration_us(struct cli *cli, const struct cli_args *args, co
 	if (us == 0)
 		cli_usage_error(cli, "--%s: the duration must be longer than 0", name);
 	return us;
+}
+
+int64_t cli_option_wall_us(struct cli *cli, const struct cli_args *args, const char *name,
+			   const char *hint)
+{
+	static const char *const formats[] = {"%F %T", "%FT%T", "%F %R", "%F",
+					      "%T",    "%R",	"today", "yesterday"};
+	const char *text = cli_option_value(args, name);
+	uint64_t now_us = clock_wall_us(), us;
+	time_t now = (time_t)(now_us / USEC_PER_SEC);
+	struct tm tm;
+
+	if (!text)
+		return 0;
+	if (parse_duration_us(text + (*text == '-'), &us) >= 0)
+		return us < now_us ? (int64_t)(now_us - us) : 1;
+	for (size_t i = 0; i < sizeof formats / sizeof *formats && localtime_r(&now, &tm); i++) {
+		const char *end;
+
+		tm.tm_hour = tm.tm_min = tm.tm_sec = 0;
+		tm.tm_isdst = -1;
+		tm.tm_mday -= strcmp(text, "yesterday") == 0;
+		end = strptime(text, formats[i], &tm);
+		if (end && !*end)
+			return mktime(&tm) * (int64_t)USEC_PER_SEC;
+	}
+	cli_usage_error(cli,
+			"--%s: '%s' is not a duration (30m, 1h, 2d) or a time (14:30, 2026-01-31 "
+			"14:30)%s",
+			name, text, hint);
 }

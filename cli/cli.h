@@ -157,6 +157,12 @@ static inline bool cli_has_option(const struct cli_args *args, const char *name)
 uint64_t cli_option_number(struct cli *cli, const struct cli_args *args, const char *name);
 uint64_t cli_option_duration_us(struct cli *cli, const struct cli_args *args, const char *name,
 				uint64_t default_us);
+/*
+ * Returns the time since 1970 that the option names, as an age or a date, or 0 without the option.
+ * `hint` is appended to the usage error.
+ */
+int64_t cli_option_wall_us(struct cli *cli, const struct cli_args *args, const char *name,
+			   const char *hint);
 
 /*
  * Makes this process and its children report errors with the exit codes of the clp* commands: 3
@@ -209,7 +215,7 @@ enum cli_exit cli_show_once_or_periodically(struct cli *cli, const struct cli_ar
 cli_function cli_show_status, cli_list_objects, cli_show_events, cli_explain_failover,
 	cli_failover_drill, cli_simulate, cli_group_is_active;
 cli_function cli_run_change_command, cli_set_timeout_ratio, cli_show_timeout_ratio, cli_script_run;
-cli_function cli_cluster_force_quorum;
+cli_function cli_cluster_force_quorum, cli_show_availability;
 cli_function cli_node_standby, cli_set_maintenance_mode, cli_restart, cli_config_edit;
 cli_function cli_fence_status, cli_fence_history, cli_fence_test, cli_fence_power_command,
 	cli_fence_confirm_node_off;

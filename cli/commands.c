@@ -139,8 +139,17 @@ static const struct cli_option events_options[] = {
 
 static const struct cli_option explain_options[] = {
 	{"event", 0, "N", "explain the incident that includes event number N"},
-	{"list", 0, NULL, "list the last 100 failovers, moves and restarts"},
+	{"list", 0, NULL, "list all recorded interruptions"},
 	{"detail", 0, NULL, "show every step with its time"},
+	{0},
+};
+
+static const struct cli_option availability_options[] = {
+	{"since", 0, "TIME", "begin at TIME, such as 7d or 2026-01-01 (default: 30d)"},
+	{"until", 0, "TIME", "end at TIME (default: now)"},
+	{"list", 0, NULL, "list the interruptions"},
+	{"csv", 0, NULL, "print the totals, or with --list the interruptions, as CSV"},
+	{"metrics", 0, NULL, "print the totals in the text format of Prometheus"},
 	{0},
 };
 
@@ -515,6 +524,9 @@ const struct cli_command cli_commands[] = {
 	 cli_show_events, NULL},
 	{"explain", "[GROUP]", 0, 1, "explain the last failover and its cause", NULL,
 	 explain_options, cli_explain_failover, NULL},
+	{"availability", "[GROUP]", 0, 1, "show how long each service was down, and why",
+	 "Also says what Holdfast cannot know. With a group or service, lists its interruptions.",
+	 availability_options, cli_show_availability, NULL},
 	{"service add", "UNIT...", 1, 9, "make a systemd service highly available",
 	 "Disables the units on every node, adds them to the running cluster as one group, and "
 	 "waits until the service answers. One running instance is adopted, and the others are "

@@ -74,8 +74,8 @@ static const struct {
 	const char *title, *entries[16];
 } sections[] = {
 	{"Everyday commands",
-	 {"status", "events", "explain", "group move", "group restart", "node standby",
-	  "node unstandby", "maintenance on", "maintenance off", "config edit"}},
+	 {"status", "events", "explain", "availability", "group move", "group restart",
+	  "node standby", "node unstandby", "maintenance on", "maintenance off", "config edit"}},
 	{"Services and nodes",
 	 {"service", "group", "resource", "monitor", "node", "cluster", "fence", "may reboot",
 	  "timeouts", "script run"}},

@@ -265,6 +265,19 @@ FIELD(group, JSON, failed_on,
 FIELD(group, TEXT, may_run_on)
 FIELD(group, TEXT, cause)
 FIELD(group, JSON, unmet_prerequisites)
+FIELD(group, JSON, last_interruption)
+FIELD(group, NUMBER, interruptions_30d,
+      METRIC("group_interruptions_30d", "Interruptions of a group in the last 30 days."))
+FIELD(group, US, planned_downtime_30d_us,
+      METRIC("group_planned_downtime_30d_seconds",
+             "Length of a group's planned interruptions in the last 30 days."))
+FIELD(group, US, unplanned_downtime_30d_us,
+      METRIC("group_unplanned_downtime_30d_seconds",
+             "Length of a group's unplanned interruptions in the last 30 days."))
+FIELD(group, US, unobserved_30d_us,
+      METRIC("group_unobserved_30d_seconds",
+             "Time in the last 30 days in which an interruption of a group may have gone "
+             "unnoticed."))
 FIELD(group, TEXT, switchover)
 FIELD(group, JSON, standbys_in_sync)
 FIELD(group, JSON, needed_for_commits)

@@ -261,6 +261,8 @@ void request_submit(struct core *c, const struct core_event *event)
 	e->arg[0] = r.kind;
 	e->arg[1] = r.id.number;
 	e->arg[2] = request_event_operand(&r);
+	e->arg[3] = (r.kind == REQUEST_GROUP_STOP || r.kind == REQUEST_RESOURCE_STOP) &&
+		    r.value == VALUE_RESTART;
 	core_set_event_text(e, event->request.text);
 	if (!is_request_valid(c, &r)) {
 		reply_to_client(c, event->request.token, &r, REPLY_BAD_TARGET);

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The methods Explain and GetFailovers, which build timelines from the events of all nodes. */
-#include "agent/manager/request.h"
+#include "agent/manager/history.h"
 
-#include "agent/manager/report/timeline.h"
 #include "lib/status/event_names.h"
 #include "lib/util/clock.h"
 #include "lib/util/parse.h"
@@ -11,99 +10,13 @@
 #include <stdio.h>
 #include <string.h>
 
-/* ---- a common numbering for all events ---- */
-
-/*
- * Maps each object name to one index that is valid for all events. The indexes stored in an event
- * refer to the configuration that was active when the event was logged, so the same object can have
- * several indexes. An object keeps its most recent index unless another object has taken that
- * index. An empty name marks an unused index.
- */
-struct numbering {
-	char node[NODES_MAX][NAME_SIZE], group[GROUPS_MAX][NAME_SIZE];
-	char resource[RESOURCES_MAX][NAME_SIZE], monitor[MONITORS_MAX][NAME_SIZE];
-	char volume[VOLUMES_MAX][NAME_SIZE];
-};
-
-struct name_list {
-	char (*names)[NAME_SIZE];
-	uint16_t max;
-};
-
-static struct name_list name_list_for_kind(struct numbering *numbering, enum event_name_kind kind)
+static const struct loaded_events *load_events_with_history(const struct request_context *req)
 {
-	const struct name_list lists[] = {
-		[NAMED_NODE] = {numbering->node, NODES_MAX},
-		[NAMED_GROUP] = {numbering->group, GROUPS_MAX},
-		[NAMED_RESOURCE] = {numbering->resource, RESOURCES_MAX},
-		[NAMED_MONITOR] = {numbering->monitor, MONITORS_MAX},
-		[NAMED_VOLUME] = {numbering->volume, VOLUMES_MAX},
-	};
+	const struct history *history = history_load(req);
+	struct loaded_events *events = events_load(req->events, 0);
 
-	return lists[kind];
-}
-
-static const char *lookup_name_by_number(void *userdata, enum event_name_kind kind, uint16_t index)
-{
-	const struct name_list list = name_list_for_kind(userdata, kind);
-
-	return index < list.max && list.names[index][0] ? list.names[index] : NULL;
-}
-
-/* Returns the index of `name` in the list, or list->max if it is not there. */
-static uint16_t find_name_in_list(const struct name_list *list, const char *name)
-{
-	uint16_t i = 0;
-
-	while (i < list->max && strncmp(list->names[i], name, NAME_SIZE - 1) != 0)
-		i++;
-	return i;
-}
-
-static uint16_t assign_number_to_name(void *userdata, enum event_name_kind kind, const char *name,
-				      uint16_t index)
-{
-	const struct name_list list = name_list_for_kind(userdata, kind);
-	uint16_t i = index;
-
-	if (i < list.max && strncmp(list.names[i], name, NAME_SIZE - 1) == 0)
-		return i;
-	i = find_name_in_list(&list, name);
-	if (i < list.max)
-		return i;
-	i = index < list.max && !list.names[index][0] ? index : find_name_in_list(&list, "");
-	if (i < list.max)
-		(void)snprintf(list.names[i], NAME_SIZE, "%s", name);
-	return i;
-}
-
-/* ---- the events ---- */
-
-struct event_history {
-	struct numbering numbering;
-	struct event_names names;
-	struct timeline_source source;
-	struct event_record *originals, *records;
-};
-
-/* Loads all stored events, oldest first. */
-static const struct event_history *load_event_history(const struct event_ring *ring)
-{
-	uint64_t at = event_ring_first_position(ring), end = event_ring_end_position(ring);
-	struct event_history *e = exit_if_null(calloc(1, sizeof *e));
-	size_t n = 0;
-
-	e->originals = exit_if_null(calloc(end - at + 1, sizeof *e->originals));
-	e->records = exit_if_null(calloc(end - at + 1, sizeof *e->records));
-	for (; at < end; at++)
-		n += event_ring_read(ring, at, &e->originals[n]);
-	memcpy(e->records, e->originals, n * sizeof *e->records);
-	for (size_t i = n; i-- > 0;)
-		event_names_remap_indexes(&e->records[i], assign_number_to_name, &e->numbering);
-	e->names = (struct event_names){.name = lookup_name_by_number, .userdata = &e->numbering};
-	e->source = (struct timeline_source){
-		.records = e->records, .originals = e->originals, .n = n, .names = &e->names};
-	return e;
+	events->source.history = history;
+	return events;
 }
 
 /* ---- current reasons for delays ---- */
@@ -119,12 +32,10 @@ static const char *format_time_since(uint64_t wall_us, char time[DURATION_STRLEN
  * Appends messages to `waits` that say when fencing of `node` began and why the last attempt
  * failed.
  */
-static void append_fencing_waits(const struct event_history *events, const char *node,
+static void append_fencing_waits(const struct loaded_events *events, const char *node,
 				 json_t *waits)
 {
-	const struct name_list nodes = {(char(*)[NAME_SIZE])(uintptr_t)events->numbering.node,
-					NODES_MAX};
-	uint16_t n = find_name_in_list(&nodes, node);
+	uint16_t n = events_find_object(events, NAMED_NODE, node);
 	char text[2 * TIMELINE_TEXT_SIZE], time[DURATION_STRLEN];
 	struct timeline_fence_state timeline;
 
@@ -145,7 +56,7 @@ static void append_fencing_waits(const struct event_history *events, const char 
 }
 
 static json_t *current_waits_to_json(const struct request_context *req,
-				     const struct event_history *events)
+				     const struct loaded_events *events)
 {
 	json_t *waits = json_array();
 	struct health_report verdict;
@@ -169,7 +80,7 @@ static json_t *milliseconds_to_json(int64_t us)
 	return us < 0 ? json_null() : json_real((double)us / 1000);
 }
 
-static json_t *timeline_steps_to_json(const struct event_history *events,
+static json_t *timeline_steps_to_json(const struct loaded_events *events,
 				      const struct timeline *timeline)
 {
 	json_t *steps = json_array();
@@ -194,7 +105,7 @@ static json_t *timeline_steps_to_json(const struct event_history *events,
 	return steps;
 }
 
-static json_t *timeline_to_json(const struct event_history *events, const struct timeline *timeline,
+static json_t *timeline_to_json(const struct loaded_events *events, const struct timeline *timeline,
 				json_t *waits)
 {
 	json_t *evidence = json_array();
@@ -214,24 +125,22 @@ static json_t *timeline_to_json(const struct event_history *events, const struct
  * covers all groups.
  */
 static struct timeline_query build_explain_query(const struct request_context *req,
-						 const struct event_history *events)
+						 const struct loaded_events *events)
 {
-	const struct name_list groups = {(char(*)[NAME_SIZE])(uintptr_t)events->numbering.group,
-					 GROUPS_MAX};
 	const char *name = param_optional_string(req, "group");
 	struct timeline_query query = {.group = UINT16_MAX,
 				       .number = param_optional_number(req, "number", 0)};
 
-	if (name) /* a group that no event mentions has no timeline */
-		query.group = *name ? find_name_in_list(&groups, name) : GROUPS_MAX;
-	if (query.group == GROUPS_MAX)
-		query.group++; /* Use a group index that matches no event. */
+	if (name)
+		query.group = events_find_object(events, NAMED_GROUP, name);
+	if (name && query.group == UINT16_MAX)
+		query.group = GROUPS_MAX + 1; /* Use a group index that matches no event. */
 	return query;
 }
 
 json_t *handle_explain(struct request_context *req)
 {
-	const struct event_history *events = load_event_history(req->events);
+	const struct loaded_events *events = load_events_with_history(req);
 	const struct timeline_query query = build_explain_query(req, events);
 	struct timeline *timeline = exit_if_null(calloc(1, sizeof *timeline));
 	int r = timeline_build(&events->source, &query, timeline);
@@ -262,25 +171,60 @@ static json_t *duration_or_null_json(int64_t us)
 	return us < 0 ? json_null() : json_integer(us);
 }
 
+static json_t *summary_to_json(const struct request_context *req,
+			       const struct timeline_summary *row)
+{
+	return json_pack(
+		"{s:I, s:o, s:I, s:I, s:o, s:b, s:o, s:o, s:o, s:b, s:o}", "number",
+		(json_int_t)row->number, "origin", status_string_to_json(row->origin), "wall_us",
+		(json_int_t)row->wall_us, "started_wall_us", (json_int_t)row->began_wall_us,
+		"group", status_string_to_json(row->group), "planned", row->planned, "took_us",
+		duration_or_null_json(row->took_us), "outage_us",
+		duration_or_null_json(row->outage_us), "title", status_string_to_json(row->title),
+		"start_unknown", row->start_unknown, "interruption",
+		row->interruption ? interruption_to_json(req, row->interruption) : json_null());
+}
+
+/* Inserts the row before the first one that began earlier. */
+static void insert_by_time(json_t *rows, json_t *row)
+{
+	size_t i = json_array_size(rows);
+
+	while (i > 0 && field_get_int(json_array_get(rows, i - 1), "started_wall_us") <=
+				field_get_int(row, "started_wall_us"))
+		i--;
+	(void)json_array_insert_new(rows, i, row);
+}
+
+/* Adds a row for each interruption that has none, with the number 0 if its events are gone. */
+static void add_older_interruptions(const struct request_context *req,
+				    const struct timeline_source *source,
+				    const struct timeline_summary *rows, size_t n, json_t *list)
+{
+	for (size_t i = source->history->n_entries; i-- > 0;) {
+		const struct history_entry *entry = &source->history->entries[i];
+		struct timeline_summary row;
+		size_t k = 0;
+
+		while (k < n && rows[k].interruption != entry)
+			k++;
+		if (k < n || history_is_blind_spot(entry))
+			continue;
+		timeline_summarize_interruption(source, entry, &row);
+		insert_by_time(list, summary_to_json(req, &row));
+	}
+}
+
 json_t *handle_get_failovers(struct request_context *req)
 {
-	struct timeline_summary *entries =
-		exit_if_null(calloc(TIMELINE_SUMMARIES_MAX, sizeof *entries));
-	size_t n = timeline_list_recent(&load_event_history(req->events)->source, entries);
+	struct timeline_summary *rows = exit_if_null(calloc(TIMELINE_SUMMARIES_MAX, sizeof *rows));
+	const struct timeline_source *source = &load_events_with_history(req)->source;
+	size_t n = timeline_list_recent(source, rows);
 	json_t *failovers = json_array();
 
-	for (const struct timeline_summary *entry = entries; entry < entries + n; entry++)
-		(void)json_array_append_new(
-			failovers,
-			json_pack("{s:I, s:o, s:I, s:I, s:o, s:b, s:o, s:o, s:o, s:b}", "number",
-				  (json_int_t)entry->number, "origin",
-				  status_string_to_json(entry->origin), "wall_us",
-				  (json_int_t)entry->wall_us, "started_wall_us",
-				  (json_int_t)entry->began_wall_us, "group",
-				  status_string_to_json(entry->group), "planned", entry->planned,
-				  "took_us", duration_or_null_json(entry->took_us), "outage_us",
-				  duration_or_null_json(entry->outage_us), "title",
-				  status_string_to_json(entry->title), "start_unknown",
-				  entry->start_unknown));
+	for (size_t i = 0; i < n; i++)
+		(void)json_array_append_new(failovers, summary_to_json(req, &rows[i]));
+	if (param_optional_flag(req, "all"))
+		add_older_interruptions(req, source, rows, n, failovers);
 	return json_pack("{s:o}", "failovers", failovers);
 }

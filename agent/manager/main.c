@@ -46,6 +46,7 @@ static const struct {
 	{"GetSettings", .handle = handle_get_settings},
 	{"Explain", .handle = handle_explain},
 	{"GetFailovers", .handle = handle_get_failovers},
+	{"GetAvailability", .handle = handle_get_availability},
 	{"GetReport", .handle = handle_get_report},
 	{"GetBackup", .handle = handle_get_backup},
 	{"GroupRestart", .handle = handle_group_restart},
@@ -81,6 +82,7 @@ static const struct {
 	{"site-complete", .handle = handle_site_complete},
 	/* Internal requests of holdfastd. */
 	{"round", .handle = handle_periodic_cycle},
+	{"history", .handle = handle_history_update},
 	{"reach", .handle = handle_peer_check},
 	{"volume-keep", .handle = handle_snapshot_received_data},
 	{"volume-back", .edit = volume_edit_snapshot_restored},
@@ -108,7 +110,7 @@ static _Noreturn void run_request_and_exit(struct request_context *req, int cont
 	agent_conn_init(control_fd, client);
 	agent_conn_show_output(req->admin);
 	varlink_set_audit_context(req->requester, req->typed);
-	if (req->queue == QUEUE_LONG)
+	if (req->queue == QUEUE_LONG || req->queue == QUEUE_HISTORY)
 		(void)setpriority(PRIO_PROCESS, 0, NICE);
 	while (i < n && strcmp(handlers[i].method, req->method) != 0)
 		i++;

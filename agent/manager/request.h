@@ -97,6 +97,8 @@ const struct volume_config *param_required_volume(const struct request_context *
  */
 json_t *problems_update_start_times(const struct request_context *req,
 				    const struct health_report *report);
+/* Replaces a file. Unlike file_write_atomic(), this does not wait for the disk. */
+bool save_json_without_sync(const char *path, const json_t *json);
 json_t *problems_to_json(const struct request_context *req, const struct health_report *report);
 /* ---- agent/manager/prediction.c ---- */
 
@@ -227,6 +229,14 @@ status_entry_fn status_volume_to_json, status_database_to_json;
 
 /* agent/manager/node_archive.c */
 manager_handler_fn handle_get_report, handle_get_backup;
+
+/* agent/manager/availability.c */
+manager_handler_fn handle_get_availability, handle_history_update;
+/*
+ * Returns what the last update of the history says about the group, or NULL. It has the fields of
+ * the type Availability, for the last 30 days. The result is borrowed.
+ */
+const json_t *availability_get_summary(const struct request_context *req, const char *group);
 
 /* agent/manager/restart.c */
 manager_handler_fn handle_group_restart, handle_resource_restart;

@@ -356,11 +356,17 @@ static const char *lease_enforcement_name(const struct request_context *req, uin
 	return req->shm->bpf.enforces[g] ? "kernel" : "agent";
 }
 
+static uint64_t number_or_none(const json_t *object, const char *name)
+{
+	return object ? (uint64_t)field_get_int(object, name) : STATUS_NONE;
+}
+
 json_t *status_group_to_json(const struct request_context *req, size_t index)
 {
 	uint16_t g = (uint16_t)index;
 	const struct group_config *config = &req->config->groups[g];
 	enum group_service service = health_classify_group(req->health, &req->health->groups[g]);
+	const json_t *history = availability_get_summary(req, config->name);
 	struct core_group_info info;
 
 	core_get_group_info(req->core, g, req->now, &info);
@@ -396,6 +402,12 @@ json_t *status_group_to_json(const struct request_context *req, size_t index)
 		.standbys_in_sync = status_node_names_json(req->config, info.standbys_in_sync),
 		.may_run_on = config_node_name(req->config, info.may_run_on),
 		.cause = placement_cause_to_string((enum placement_cause)info.desired.cause),
+		.last_interruption =
+			json_incref(json_object_get(history, "last_interruption")) ?: json_null(),
+		.interruptions_30d = number_or_none(history, "interruptions"),
+		.planned_downtime_30d_us = number_or_none(history, "planned_us"),
+		.unplanned_downtime_30d_us = number_or_none(history, "unplanned_us"),
+		.unobserved_30d_us = number_or_none(history, "unobserved_us"),
 		.unmet_prerequisites = status_unmet_prereqs_json(req->config, g, &info));
 }
 

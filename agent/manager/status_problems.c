@@ -15,15 +15,14 @@ static const char *format_key(const struct health_problem *p, char key[KEY_SIZE]
 	return key;
 }
 
-/* Unlike file_write_atomic(), this does not wait for the disk. */
-static bool save_start_times(const char *path, const json_t *times)
+bool save_json_without_sync(const char *path, const json_t *json)
 {
 	_cleanup_close_ int fd = -1;
 	char temporary[PATH_MAX + sizeof ".XXXXXX"];
 
 	(void)snprintf(temporary, sizeof temporary, "%s.XXXXXX", path);
 	fd = mkstemp(temporary);
-	if (fd >= 0 && json_dumpfd(times, fd, 0) == 0 && rename(temporary, path) == 0)
+	if (fd >= 0 && json_dumpfd(json, fd, 0) == 0 && rename(temporary, path) == 0)
 		return true;
 	if (fd >= 0)
 		(void)unlink(temporary);
@@ -49,7 +48,8 @@ json_t *problems_update_start_times(const struct request_context *req,
 		(void)json_object_set_new(times, key,
 					  json_integer(since > 0 && since < now ? since : now));
 	}
-	return json_incref(json_equal(old, times) || save_start_times(path, times) ? times : old);
+	return json_incref(json_equal(old, times) || save_json_without_sync(path, times) ? times
+											 : old);
 }
 
 json_t *problems_to_json(const struct request_context *req, const struct health_report *report)

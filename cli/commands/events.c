@@ -4,14 +4,12 @@
 #include "include/status.h"
 #include "cli/text.h"
 #include "lib/util/clock.h"
-#include "lib/util/parse.h"
 #include "lib/util/time.h"
 
 #include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #define PAGE	     1000 /* Events per reply, and the number shown by default. */
 #define FOLLOW_BACK  10
@@ -333,37 +331,6 @@ static enum cli_exit follow_events_with_reconnect(struct cli *cli, const struct 
 	}
 }
 
-/* Returns the wall-clock time in microseconds that --since names, or 0 without the option. */
-static json_int_t parse_since_option(struct cli *cli, const struct cli_args *args)
-{
-	static const char *const formats[] = {"%F %T", "%FT%T", "%F %R", "%F",
-					      "%T",    "%R",	"today", "yesterday"};
-	const char *text = cli_option_value(args, "since");
-	uint64_t now_us = clock_wall_us(), us;
-	time_t now = (time_t)(now_us / USEC_PER_SEC);
-	struct tm tm;
-
-	if (!text)
-		return 0;
-	if (parse_duration_us(text + (*text == '-'), &us) >= 0)
-		return us < now_us ? (json_int_t)(now_us - us) : 1;
-	for (size_t i = 0; i < sizeof formats / sizeof *formats && localtime_r(&now, &tm); i++) {
-		const char *end;
-
-		tm.tm_hour = tm.tm_min = tm.tm_sec = 0;
-		tm.tm_isdst = -1;
-		tm.tm_mday -= strcmp(text, "yesterday") == 0;
-		end = strptime(text, formats[i], &tm);
-		if (end && !*end)
-			return mktime(&tm) * (json_int_t)USEC_PER_SEC;
-	}
-	cli_usage_error(
-		cli,
-		"--since: '%s' is not a duration (30m, 1h, 2d) or a time (14:30, 2026-01-31 "
-		"14:30). For an event number, use --after",
-		text);
-}
-
 enum cli_exit cli_show_events(struct cli *cli, const struct cli_args *args)
 {
 	struct filter filter = {.has_after = cli_has_option(args, "after"),
@@ -373,7 +340,8 @@ enum cli_exit cli_show_events(struct cli *cli, const struct cli_args *args)
 	uint64_t newest;
 
 	filter.after = cli_option_number(cli, args, "after");
-	filter.from_wall_us = parse_since_option(cli, args);
+	filter.from_wall_us =
+		cli_option_wall_us(cli, args, "since", ". For an event number, use --after");
 	filter.lines = cli_option_number(cli, args, "lines");
 	filter.severity = severity ? parse_severity(severity) : 0;
 	if (filter.severity == SEVERITIES)

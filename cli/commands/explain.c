@@ -49,10 +49,11 @@ static void print_bullet_list(FILE *out, const json_t *reply, const char *name)
 		text_printf(out, "  - %s\n", json_string_value(line));
 }
 
-/* Lists the recent failovers with the newest last, like the other history commands. */
+/* Lists the interruptions with the newest last, like the other history commands. */
 static enum cli_exit list_failovers(struct cli *cli, const char *group)
 {
-	json_t *reply = call_agent(cli, "GetFailovers", NULL, TIMEOUT_US);
+	json_t *reply =
+		call_agent(cli, "GetFailovers", json_pack("{s:b}", "all", true), TIMEOUT_US);
 	const json_t *rows = field_get_array(reply, "failovers");
 
 	if (cli->json)
@@ -60,11 +61,15 @@ static enum cli_exit list_failovers(struct cli *cli, const char *group)
 	for (size_t i = json_array_size(rows); i-- > 0;) {
 		const json_t *row = json_array_get(rows, i);
 
-		if (!group || field_equals(row, "group", group))
-			text_printf(cli->out, "%6lld  %s%s  %s\n", field_get_int(row, "number"),
-				    get_time_qualifier(row),
-				    text_timestamp(field_get_int(row, "started_wall_us")),
-				    field_get_string(row, "title"));
+		if (group && !field_equals(row, "group", group))
+			continue;
+		if (field_get_int(row, "number"))
+			fprintf(cli->out, "%6lld", field_get_int(row, "number"));
+		else /* The events have been dropped, so there is no timeline. */
+			fprintf(cli->out, "%6s", "-");
+		text_printf(cli->out, "  %s%s  %s\n", get_time_qualifier(row),
+			    text_timestamp(field_get_int(row, "started_wall_us")),
+			    field_get_string(row, "title"));
 	}
 	return CLI_OK;
 }

@@ -16,6 +16,8 @@
 #include "include/varlink.h"
 
 #define MANAGER_PROGRAM "holdfast-manager"
+/* How often holdfastd has the history updated if there are no events. */
+#define MANAGER_HISTORY_US (30 * USEC_PER_SEC)
 
 /* One-byte messages that the manager sends back on its standard input, which is a socket. */
 enum manager_notification {
@@ -45,6 +47,7 @@ enum request_queue {
 	QUEUE_VOLUME_STEPS,  /* operations on the replicas of a volume, one job at a time */
 	QUEUE_CYCLE,	     /* periodic background tasks */
 	QUEUE_PEER_CHECK,    /* checks that commands can be forwarded to each peer */
+	QUEUE_HISTORY,	     /* updates of the history files, which may wait for the disk */
 	QUEUE_WAITING,	     /* waiting for the cluster or the client, without a time limit */
 	QUEUE_COUNT_
 };

@@ -12,6 +12,7 @@ pytestmark = pytest.mark.root
 
 COMMANDS = '''version
 status
+availability
 group list
 group is-active web
 resource list
@@ -37,7 +38,7 @@ group move missing
 group teleport'''.split('\n')
 # The contents of these keys depend on the machine or on timing. The snapshot of the Varlink
 # interface covers them.
-OPAQUE = {'counters', 'kernel', 'warnings', 'waits', 'problems'}
+OPAQUE = {'counters', 'kernel', 'warnings', 'waits', 'problems', 'last_interruption'}
 
 
 def key_paths(value, path=''):

@@ -52,8 +52,8 @@ print(json.dumps(s.makefile(errors='replace').read()))
 '''
 # Each resource is named after the action of its agent that fails.
 OCF_RESOURCES = ('ocf-start', 'ocf-monitor', 'ocf-stop', 'clone-start')
-QUERIES = '''GetStatus GetConfig GetEvents Explain GetFailovers GetPrediction RatioGet
-FenceStatus FenceHistory
+QUERIES = '''GetStatus GetConfig GetEvents Explain GetFailovers GetAvailability GetPrediction
+RatioGet FenceStatus FenceHistory
     VolumeList SiteList SiteStatus JobList AccountList ConfigState ConfigGet GetBackup GetReport'''
 
 

@@ -24,7 +24,8 @@ HANG_STOP = '/run/hang-stop'  # see tests/e2e/writer.c
 # commands. test_soak_admin.py checks that this table is complete.
 EXCLUDED_COMMANDS = {
     'changes nothing in the cluster': (
-        'status, events, explain, group list, resource list, monitor list, node list, '
+        'status, events, explain, availability, group list, resource list, monitor list, '
+        'node list, '
         'fence status, fence history, timeouts show, config show, config check, config export, '
         'config diff, backup, report, simulate, import, observe, version, help, group is-active'
     ),

@@ -39,6 +39,7 @@ static struct journal {
 	};
 	struct timeline_summary rows[TIMELINE_SUMMARIES_MAX];
 	struct timeline_fence_state fence;
+	const struct history *history; /* NULL unless a story has built it */
 } journal, *const w = &journal;
 #define newest(j) ((j)->records[(j)->n - 1])
 
@@ -53,7 +54,8 @@ static const char *name_of(void *, enum event_name_kind kind, uint16_t index)
 }
 
 static const struct event_names names = {.name = name_of};
-#define SOURCE(j) (&(struct timeline_source){(j)->records, (j)->records, (j)->n, &names})
+#define SOURCE(j) \
+	(&(struct timeline_source){(j)->records, (j)->records, (j)->n, &names, (j)->history})
 
 /* Appends an event that occurred on `origin` at true time `us`. */
 static void add(struct journal *j, uint64_t us, uint8_t origin, enum event_id id)
@@ -115,7 +117,8 @@ static int tell(struct journal *j, uint16_t group, uint64_t number)
  * Returns the timeline step for event `id` from `origin`. The first step is skipped, because it may
  * describe the time before an event.
  */
-static struct timeline_step step_of(const struct journal *j, uint8_t origin, enum event_id id)
+static inline struct timeline_step step_of(const struct journal *j, uint8_t origin,
+					   enum event_id id)
 {
 	size_t i = 1;
 
@@ -131,7 +134,7 @@ static struct timeline_step step_of(const struct journal *j, uint8_t origin, enu
  * Returns the time of event `record`, estimated on the clock of the node that logged event
  * `anchor`.
  */
-static int64_t time_of(const struct journal *j, size_t record, size_t anchor)
+static inline int64_t time_of(const struct journal *j, size_t record, size_t anchor)
 {
 	static struct timeline_clock clock;
 	int64_t at;
@@ -146,6 +149,7 @@ static void story_end(bool failed)
 	for (size_t i = 0; failed && i < w->n_steps; i++)
 		print_error("%lld us: %s\n", (long long)w->steps[i].at_us, w->steps[i].label);
 	w->n = w->n_steps = 0;
+	w->history = NULL;
 }
 
 #endif

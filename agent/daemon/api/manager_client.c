@@ -50,6 +50,7 @@ static const struct {
 	[QUEUE_VOLUME_STEPS] = {1, 60 * USEC_PER_SEC},
 	[QUEUE_CYCLE] = {1, PROGRESS_TIMEOUT_US},
 	[QUEUE_PEER_CHECK] = {1, 250 * USEC_PER_SEC},
+	[QUEUE_HISTORY] = {1, 600 * USEC_PER_SEC},
 };
 
 struct queued_request {

@@ -105,6 +105,7 @@ static const struct varlink_method methods[] = {
 	{METHOD("GetEvents"), VARLINK_ACCESS_VIEW, forward_long_query},
 	{METHOD("Explain"), VARLINK_ACCESS_VIEW, forward_long_query},
 	{METHOD("GetFailovers"), VARLINK_ACCESS_VIEW, forward_long_query},
+	{METHOD("GetAvailability"), VARLINK_ACCESS_VIEW, forward_long_query},
 	{METHOD("GetSettings"), VARLINK_ACCESS_VIEW, forward_long_query},
 	{METHOD("GetReport"), VARLINK_ACCESS_OPERATE, forward_long_query},
 	{METHOD("GetBackup"), VARLINK_ACCESS_ADMIN, forward_long_query},
@@ -353,6 +354,21 @@ static void start_peer_check_if_due(struct api *api, ha_time now)
 		&(struct manager_request){.method = "reach", .queue = QUEUE_PEER_CHECK}, NULL);
 }
 
+static void start_history_update_if_due(struct api *api, ha_time now)
+{
+	uint64_t count = api->shm->seqlock.event_count;
+	uint64_t us = count != api->history_event_count ? USEC_PER_SEC : MANAGER_HISTORY_US;
+
+	if (ha_time_since(now, api->history_at) < us ||
+	    manager_queue_is_busy(api->manager, QUEUE_HISTORY))
+		return;
+	api->history_at = now;
+	api->history_event_count = count;
+	manager_submit_request(
+		api->manager, NULL,
+		&(struct manager_request){.method = "history", .queue = QUEUE_HISTORY}, NULL);
+}
+
 void api_run_pending_work(struct api *api, ha_time now)
 {
 	fault_inject_undo_abandoned(api, now);
@@ -361,6 +377,7 @@ void api_run_pending_work(struct api *api, ha_time now)
 	site_role_run_timers(api, now);
 	start_manager_cycle_if_due(api, now);
 	start_peer_check_if_due(api, now);
+	start_history_update_if_due(api, now);
 	manager_dispatch(api->manager, now);
 }
 

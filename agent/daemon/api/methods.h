@@ -97,8 +97,10 @@ struct api {
 	ha_time cycle_at;	    /* start of the manager's last poll cycle */
 	uint64_t cycle_event_count; /* the snapshot's event count at `cycle_at` */
 	bool healthy;		    /* the last poll cycle found the cluster healthy */
-	ha_time stats_at;      /* when monitor statistics were last requested for the snapshot */
-	ha_time peer_check_at; /* time of the next check that commands can reach the peers */
+	ha_time stats_at;   /* when monitor statistics were last requested for the snapshot */
+	ha_time history_at; /* start of the last update of the history */
+	uint64_t history_event_count; /* the snapshot's event count at `history_at` */
+	ha_time peer_check_at;	      /* time of the next check that commands can reach the peers */
 };
 
 /*

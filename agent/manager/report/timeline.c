@@ -5,6 +5,8 @@
  */
 #include "agent/manager/report/timeline_internal.h"
 
+#include "agent/manager/report/history.h"
+
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -259,11 +261,7 @@ static int rank_placement_cause(const struct event_record *r)
 	return 1 + (cause < CAUSE_COUNT_ ? above_start[cause] : 0);
 }
 
-/*
- * Returns how significant `r` is as the central event of a timeline, from 1 for a group's first
- * start to 4 for a failover. Returns 0 if it cannot be a central event.
- */
-static int rank_anchor_candidate(const struct timeline_source *source, const struct event_record *r)
+static int rank_event(const struct timeline_source *source, const struct event_record *r)
 {
 	if (timeline_downtime_cause(source, r) != DOWNTIME_NONE)
 		return timeline_downtime_cause(source, r) == DOWNTIME_STOPPED ? 3 : 4;
@@ -274,6 +272,13 @@ static int rank_anchor_candidate(const struct timeline_source *source, const str
 	if (timeline_find_link_recovery(source, r) == r)
 		return timeline_is_part_of_parking(source, r) ? 0 : 4;
 	return is_group_still_blocked(source, r) || r->event.id == EVENT_GROUP_UNPARKED ? 4 : 0;
+}
+
+int timeline_rank_anchor(const struct timeline_source *source, const struct event_record *r)
+{
+	const struct history_entry *entry = timeline_find_interruption(source, r);
+
+	return rank_event(source, r) ?: !entry ? 0 : entry->planned ? 2 : 3;
 }
 
 /*
@@ -292,7 +297,7 @@ static const struct event_record *find_latest_failover(const struct timeline_sou
 
 		if (group != UINT16_MAX && r->event.group != group)
 			continue;
-		rank = rank_anchor_candidate(source, r);
+		rank = timeline_rank_anchor(source, r);
 		if (rank == 0 || rank < best_rank ||
 		    (rank == best_rank && best && !timeline_record_is_newer(r, best)))
 			continue;
@@ -381,8 +386,10 @@ static const struct event_record *find_monitor_recovery(const struct timeline_so
 static const struct event_record *find_anchor_for_event(const struct timeline_source *source,
 							const struct event_record *r)
 {
-	const struct event_record *placed;
+	const struct event_record *placed = timeline_find_interruption_anchor(source, r);
 
+	if (placed)
+		return placed;
 	if (timeline_is_placement(r) || is_group_still_blocked(source, r) ||
 	    r->event.id == EVENT_GROUP_UNPARKED)
 		return r;
@@ -761,16 +768,6 @@ static int64_t sort_steps_by_time(struct timeline *timeline)
 /* Time window before and after an event that belongs to no failover. */
 #define AROUND_US ((int64_t)(2 * USEC_PER_SEC))
 
-/* Returns the index of the event record with this number, or source->n if there is none. */
-static size_t find_record_index(const struct timeline_source *source, uint64_t number)
-{
-	size_t i = 0;
-
-	while (i < source->n && source->records[i].number != number)
-		i++;
-	return i;
-}
-
 /* ---- Start and end of the timeline ---- */
 
 /*
@@ -1080,7 +1077,7 @@ static int64_t find_timeline_start_us(const struct timeline_context *ctx, int64_
 	 */
 	int64_t trouble = find_first_monitor_problem(ctx, low, anchor);
 
-	if (trouble < anchor)
+	if (trouble < anchor || timeline_is_restart_event(e))
 		return trouble;
 	leaving = find_recent_match(ctx, is_old_owner_leaving);
 	if (cause == CAUSE_LEAVE && leaving)
@@ -1229,6 +1226,8 @@ static void analyze_anchor(struct timeline_context *ctx)
 	ctx->group = UINT16_MAX;
 	ctx->lost = ctx->owner = NODE_NONE;
 	timeline_clock_init(ctx->source, ctx->anchor, &ctx->clock);
+	if (timeline_analyze_interruption(ctx))
+		return;
 	bool link = timeline_find_link_recovery(ctx->source, ctx->anchor) == ctx->anchor;
 	if (e->id == EVENT_GROUP_PLACED || timeline_is_restart_event(e) || link ||
 	    e->id == EVENT_GROUP_UNPARKED || is_group_still_blocked(ctx->source, ctx->anchor)) {
@@ -1365,7 +1364,7 @@ static void compute_outage_bounds(const struct timeline_context *ctx, int64_t fi
 		if (r == ctx->end && !ctx->started_without_link &&
 		    (is_service_start(&r->event) || r->event.id == EVENT_PREREQUISITE_MET))
 			timeline->up_us = timeline->steps[i].at_us;
-		if (r == ctx->reached)
+		if (r == ctx->reached || (r == ctx->end && ctx->interruption))
 			timeline->up_us = timeline->steps[i].at_us;
 	}
 	if (ctx->start_unknown || (timeline->up_us < timeline->down_us && ctx->group == UINT16_MAX))
@@ -1384,6 +1383,8 @@ static bool is_planned_interruption(const struct timeline_context *ctx)
 	enum downtime_cause downtime = timeline_downtime_cause(ctx->source, ctx->anchor);
 	uint64_t cause = ctx->anchor->event.arg[0];
 
+	if (ctx->interruption)
+		return ctx->interruption->planned;
 	if (!timeline_is_placement(ctx->anchor))
 		return false;
 	if (downtime == DOWNTIME_STOPPED || cause == CAUSE_LEAVE)
@@ -1392,17 +1393,13 @@ static bool is_planned_interruption(const struct timeline_context *ctx)
 		return !timeline_find_since_placement(ctx, EVENT_SITE_LEASE_LOST, NODE_NONE) &&
 		       !timeline_find_since_placement(ctx, EVENT_SITE_TAKEOVER, NODE_NONE);
 	if (cause == CAUSE_START) /* Only the first start of a group has the lowest rank. */
-		return rank_anchor_candidate(ctx->source, ctx->anchor) == 1;
+		return rank_event(ctx->source, ctx->anchor) == 1;
 	return cause == CAUSE_ADMIN || cause == CAUSE_FAILBACK || cause == CAUSE_COLOCATION ||
 	       cause == CAUSE_CONFIG_CHANGE;
 }
 
-/*
- * Builds the timeline around the central event `anchor`, which find_anchor_for_event() or
- * rank_anchor_candidate() has selected.
- */
-static void build_timeline_for_anchor(const struct timeline_source *source,
-				      const struct event_record *anchor, struct timeline *ret)
+void timeline_build_for_anchor(const struct timeline_source *source,
+			       const struct event_record *anchor, struct timeline *ret)
 {
 	struct timeline_context ctx = {.source = source, .anchor = anchor};
 	int64_t first;
@@ -1421,78 +1418,15 @@ int timeline_build(const struct timeline_source *source, const struct timeline_q
 		   struct timeline *ret)
 {
 	const struct event_record *anchor;
-	size_t at;
 
 	if (query->number) {
-		at = find_record_index(source, query->number);
-		anchor =
-			at < source->n ? find_anchor_for_event(source, &source->records[at]) : NULL;
+		anchor = timeline_find_record(source, query->number);
+		anchor = anchor ? find_anchor_for_event(source, anchor) : NULL;
 	} else {
 		anchor = find_latest_failover(source, query->group);
 	}
 	if (!anchor)
 		return -ENOENT;
-	build_timeline_for_anchor(source, anchor, ret);
+	timeline_build_for_anchor(source, anchor, ret);
 	return 0;
-}
-
-/* ---- The list of timelines ---- */
-
-static uint64_t get_start_wall_us(const struct timeline *timeline,
-				  const struct event_record *anchor)
-{
-	/*
-	 * Find the step of the anchor event, and subtract its offset. The search goes backwards,
-	 * because a synthetic first step ("last client link") may point to the same record.
-	 */
-	for (size_t i = timeline->n_steps; i-- > 0;)
-		if (timeline->steps[i].record == anchor &&
-		    (uint64_t)timeline->steps[i].at_us < anchor->local_wall_us)
-			return anchor->local_wall_us - (uint64_t)timeline->steps[i].at_us;
-	return anchor->local_wall_us;
-}
-
-static void copy_object_name(const struct timeline_source *source, enum event_name_kind kind,
-			     uint16_t index, char ret[NAME_SIZE])
-{
-	const char *name = event_resolve_object_name(source->names, kind, index);
-
-	(void)snprintf(ret, NAME_SIZE, "%s", name ? name : "?");
-}
-
-static void fill_timeline_summary(const struct timeline_source *source,
-				  const struct event_record *anchor,
-				  const struct timeline *timeline, struct timeline_summary *row)
-{
-	bool known = timeline->down_us >= 0 && timeline->up_us >= timeline->down_us;
-
-	*row = (struct timeline_summary){.number = anchor->number,
-					 .wall_us = anchor->wall_us,
-					 .began_wall_us = get_start_wall_us(timeline, anchor),
-					 .took_us = timeline->start_unknown ? -1 : timeline->up_us,
-					 .start_unknown = timeline->start_unknown,
-					 .outage_us =
-						 known ? timeline->up_us - timeline->down_us : -1,
-					 .planned = timeline->planned};
-	copy_object_name(source, NAMED_NODE, anchor->event.origin, row->origin);
-	copy_object_name(source, NAMED_GROUP, anchor->event.group, row->group);
-	(void)snprintf(row->title, sizeof row->title, "%s", timeline->title);
-}
-
-size_t timeline_list_recent(const struct timeline_source *source,
-			    struct timeline_summary rows[TIMELINE_SUMMARIES_MAX])
-{
-	struct timeline *timeline = malloc(sizeof *timeline);
-	size_t n = 0;
-
-	for (size_t i = source->n; timeline && i-- > 0 && n < TIMELINE_SUMMARIES_MAX;) {
-		const struct event_record *anchor = &source->records[i];
-
-		if (rank_anchor_candidate(source, anchor) < 2)
-			continue;
-		build_timeline_for_anchor(source, anchor, timeline);
-		fill_timeline_summary(source, anchor, timeline, &rows[n++]);
-	}
-	free(timeline);
-	return n;
 }

@@ -15,6 +15,9 @@
 #define TIMELINE_EVIDENCE_MAX 6 /* Maximum number of lines in the summary. */
 #define TIMELINE_TEXT_SIZE    512
 
+struct history;
+struct history_entry;
+
 /* The input of a timeline: all available event records, in ascending order of number. */
 struct timeline_source {
 	/*
@@ -26,6 +29,8 @@ struct timeline_source {
 	const struct event_record *originals;
 	size_t n;
 	const struct event_names *names; /* Names for the indexes in `records`. */
+	/* The interruptions that the records contain (history.h), or NULL. */
+	const struct history *history;
 };
 
 /* Returns the record as its origin node reported it. */
@@ -87,12 +92,17 @@ struct timeline_summary {
 	bool start_unknown;	/* The outage began at an unknown time before `began_wall_us`. */
 	char origin[NAME_SIZE], group[NAME_SIZE];
 	char title[TIMELINE_TEXT_SIZE];
+	/* The interruption whose central event this is, or NULL. Points into source->history. */
+	const struct history_entry *interruption;
 };
-/*
- * Lists the latest failovers, moves and in-place restarts, newest first, and returns their number.
- */
+/* Lists the latest interruptions and placements, newest first, and returns their number. */
 size_t timeline_list_recent(const struct timeline_source *source,
 			    struct timeline_summary rows[TIMELINE_SUMMARIES_MAX]);
+
+/* Summarizes an interruption without building its timeline. `number` is 0 if it has none. */
+void timeline_summarize_interruption(const struct timeline_source *source,
+				     const struct history_entry *entry,
+				     struct timeline_summary *ret);
 
 /* An unfinished fence operation. Times are by this node's clock. */
 struct timeline_fence_state {

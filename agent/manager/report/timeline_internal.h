@@ -55,6 +55,8 @@ struct timeline_context {
 	 * EVENT_GROUP_BLOCKED.
 	 */
 	const struct event_record *anchor;
+	/* If not NULL, the timeline is about this interruption rather than about a placement. */
+	const struct history_entry *interruption;
 	/*
 	 * The event that declared the previous owner unreachable, if that caused the failover;
 	 * otherwise NULL.
@@ -139,7 +141,33 @@ void timeline_find_network_recovery(struct timeline_context *ctx);
 bool timeline_is_part_of_parking(const struct timeline_source *source,
 				 const struct event_record *end);
 
+/* ---- timeline_interruption.c ---- */
+
+/* Returns the record with this number, or NULL. */
+const struct event_record *timeline_find_record(const struct timeline_source *source,
+						uint64_t number);
+/* Returns the interruption whose central event is `anchor`, or NULL. */
+const struct history_entry *timeline_find_interruption(const struct timeline_source *source,
+						       const struct event_record *anchor);
+/*
+ * Returns the central event of the interruption that contains the group event `r`, if no placement
+ * describes that interruption. Otherwise returns NULL.
+ */
+const struct event_record *timeline_find_interruption_anchor(const struct timeline_source *source,
+							     const struct event_record *r);
+/* Fills in the context and returns true if the anchor is such a central event. */
+bool timeline_analyze_interruption(struct timeline_context *ctx);
+
 /* ---- timeline.c ---- */
+
+/*
+ * Returns how significant `r` is as the central event of a timeline, from 1 for a group's first
+ * start to 4 for a failover. Returns 0 if it cannot be a central event.
+ */
+int timeline_rank_anchor(const struct timeline_source *source, const struct event_record *r);
+/* Builds the timeline around a central event. */
+void timeline_build_for_anchor(const struct timeline_source *source,
+			       const struct event_record *anchor, struct timeline *ret);
 
 static inline bool timeline_same_incarnation(const struct event_record *a,
 					     const struct event_record *b)

@@ -2,6 +2,7 @@
 /* The text of a timeline: its title, the labels of its steps, and its summary. */
 #include "agent/manager/report/timeline_internal.h"
 
+#include "agent/manager/report/history.h"
 #include "lib/status/event_names.h"
 #include "lib/util/parse.h"
 
@@ -277,7 +278,7 @@ void timeline_build_summary(const struct timeline_context *ctx, struct timeline 
 	n = shorten_summary(lines, n);
 	for (size_t i = 0; i < n && lines[i]; i++)
 		add_summary_line(ctx, lines[i]->record, lines[i]->at_us, timeline);
-	if (ctx->group != UINT16_MAX)
+	if (ctx->group != UINT16_MAX && !ctx->interruption)
 		add_later_placement(ctx, timeline);
 }
 
@@ -466,6 +467,10 @@ void timeline_format_title(const struct timeline_context *ctx, struct timeline *
 	const char *group, *from, *to, *verb;
 	char took[TOOK_SIZE], reason[REASON_SIZE];
 
+	if (ctx->interruption) {
+		history_describe(ctx->interruption, timeline->title);
+		return;
+	}
 	if (ctx->group == UINT16_MAX) {
 		(void)snprintf(timeline->title, sizeof timeline->title, "around event %llu (%s)",
 			       (unsigned long long)ctx->anchor->number, get_event_label(e));
