@@ -179,7 +179,7 @@ class Oracles:
     def check_crashes(self):
         for text in self.rig.find_crashes():
             self.record_violation('crash', text)
-        for node, daemon in self.rig.daemons:
+        for node, daemon in self.rig.started_daemons:
             if (daemon.poll() or 0) < 0 and -daemon.returncode not in (
                 signal.SIGKILL,
                 signal.SIGTERM,

@@ -68,7 +68,7 @@ class Rig(lib.Cluster):
         super().__init__(nodes=self.size, detection=f'{self.detection_ms}ms', **options)
         self.switch = Switch(self.ns('sw'))
         self.unplugged = []  # (host, link), once for each fault that has pulled this cable
-        self.daemons = []  # (node, process) for every daemon started so far
+        self.started_daemons = []  # (node, process) for every start so far
         self.running_since = {}  # node -> the time (Watch.now()) when its daemon started or resumed
         self.revision = 0  # the revision number of the configuration
         self.mutex = {node: threading.RLock() for node in self.names}
@@ -116,7 +116,7 @@ class Rig(lib.Cluster):
     def start(self, node, programs=None):
         self.running_since[node] = lib.Watch.now()
         super().start(node, programs)
-        self.daemons.append((node, self.agents[node]))
+        self.started_daemons.append((node, self.agents[node]))
 
     def set_carrier(self, host, link):
         state = 'down' if (host, link) in self.unplugged else 'up'
