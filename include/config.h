@@ -908,6 +908,19 @@ char *config_text_replace_key(const char *text, const char *group, const char *r
 /* Likewise for a key of the section `cluster`. */
 char *config_text_replace_cluster_key(const char *text, const char *key, const char *setting);
 
+/* The cluster section, or a node, group, resource, exclusion or monitor. */
+struct config_text_place {
+	enum config_section section;
+	const char *name;
+	const char *group; /* for a resource; otherwise NULL */
+};
+/*
+ * Likewise, returns `text` with `value`, in the syntax of the file, as the value of `key`, or
+ * without that key if `value` is NULL. "a.b" is the key b within the braces of key a.
+ */
+char *config_text_set_key(const char *text, const struct config_text_place *place, const char *key,
+			  const char *value);
+
 /* ---- printing, in the file's own syntax ---- */
 
 struct config_printer {

@@ -235,21 +235,35 @@ char *config_text_add_entry(const char *text, const char *group, const char *lis
 	return r < 0 ? NULL : splice_text(text, at, at, more);
 }
 
-/* Returns the position after the setting whose name is at `at`, including its terminator. */
-static const char *skip_setting(const char *at)
+/* Returns the value of the setting whose name is at `at`. */
+static const char *find_value(const char *at)
 {
+	at = skip_space_and_comments(conftext_token_end(at)); /* "=" or ":" */
+	return *at ? skip_space_and_comments(conftext_token_end(at)) : at;
+}
+
+/* Returns the end of the last token of the value at `at`. */
+static const char *find_value_end(const char *at)
+{
+	const char *end = at;
 	int depth = 0;
 
-	at = skip_space_and_comments(conftext_token_end(at)); /* "=" or ":" */
-	at = skip_space_and_comments(conftext_token_end(at));
 	while (*at) {
 		bool is_string = *at == '"';
 
 		depth += !!strchr("([{", *at) - !!strchr(")]}", *at);
-		at = skip_space_and_comments(conftext_token_end(at));
+		end = conftext_token_end(at) ?: strchr(at, '\0');
+		at = skip_space_and_comments(end);
 		if (!depth && !(is_string && *at == '"'))
 			break;
 	}
+	return end;
+}
+
+/* Returns the position after the setting whose name is at `at`, including its terminator. */
+static const char *skip_setting(const char *at)
+{
+	at = skip_space_and_comments(find_value_end(find_value(at)));
 	return *at == ';' || *at == ',' ? at + 1 + (at[1] == ' ') : at;
 }
 
@@ -282,16 +296,128 @@ char *config_text_replace_key(const char *text, const char *group, const char *r
 	return s.closed && s.found.end ? replace_setting(text, s.found.begin, key, setting) : NULL;
 }
 
+/* Returns the opening brace of the setting `key` among those that begin at `at`, or NULL. */
+static const char *find_braces(const char *at, const char *key)
+{
+	at = find_setting(at, key);
+	if (!token_is_name(at, key))
+		return NULL;
+	at = find_value(at);
+	return *at == '{' ? at : NULL;
+}
+
 char *config_text_replace_cluster_key(const char *text, const char *key, const char *setting)
 {
-	const char *at = find_setting(text, "cluster");
+	const char *open = find_braces(text, "cluster");
 
-	if (!token_is_name(at, "cluster"))
-		return NULL;
-	at = skip_space_and_comments(conftext_token_end(at)); /* "=" or ":" */
-	at = skip_space_and_comments(conftext_token_end(at));
-	return *at == '{' ? replace_setting(text, at, key, setting) : NULL;
+	return open ? replace_setting(text, open, key, setting) : NULL;
 }
+
+/* ---- single values ---- */
+
+/* Returns the opening brace of an object, or NULL. */
+static const char *find_place(const char *text, const struct config_text_place *place)
+{
+	static const char *const lists[CONFIG_SECTION_COUNT_] = {[CONFIG_NODE] = "nodes",
+								 [CONFIG_GROUP] = "groups",
+								 [CONFIG_RESOURCE] = "resources",
+								 [CONFIG_EXCLUSION] = "exclusions",
+								 [CONFIG_MONITOR] = "monitors"};
+	struct scan s;
+
+	if (place->section == CONFIG_CLUSTER)
+		return find_braces(text, "cluster");
+	s = scan_list_in_group(text, place->group, lists[place->section], place->name);
+	return s.closed ? s.found.begin : NULL;
+}
+
+static const char *skip_blanks_backwards(const char *text, const char *at)
+{
+	while (at > text && (at[-1] == ' ' || at[-1] == '\t'))
+		at--;
+	return at;
+}
+
+static bool begins_line(const char *text, const char *at)
+{
+	at = skip_blanks_backwards(text, at);
+	return at == text || at[-1] == '\n';
+}
+
+/* Removes the setting's line too, unless that has another setting or a comment. */
+static char *remove_setting(const char *text, const char *at)
+{
+	const char *end = find_value_end(find_value(at));
+
+	end += strspn(end, " \t");
+	if (*end != ';' && *end != ',' && strchr(";,", *skip_space_and_comments(end)))
+		end = skip_space_and_comments(end);
+	end += *end == ';' || *end == ',';
+	end += strspn(end, " \t");
+	if (*end != '\n')
+		return splice_text(text, at, end, "");
+	return splice_text(text, skip_blanks_backwards(text, at), end + begins_line(text, at), "");
+}
+
+/* If the closing brace has its own line, the setting gets a line like that of the first one. */
+static char *append_setting(const char *text, const char *open, const char *close, const char *key,
+			    const char *value)
+{
+	const char *first = skip_space_and_comments(open + 1);
+	const char *indent = skip_blanks_backwards(text, first);
+	bool has_own_line = begins_line(text, close) && begins_line(text, first);
+	const char *at = has_own_line ? skip_blanks_backwards(text, close) : close;
+	_cleanup_free_ char *setting = NULL;
+	int r;
+
+	if (has_own_line)
+		r = asprintf(&setting, "%.*s%s = %s;\n", (int)(first - indent), indent, key, value);
+	else
+		r = asprintf(&setting, "%s%s = %s; ", isspace((unsigned char)at[-1]) ? "" : " ",
+			     key, value);
+	if (r < 0)
+		setting = NULL;
+	return setting ? splice_text(text, at, at, setting) : NULL;
+}
+
+static char *set_key_in_braces(const char *text, const char *open, const char *key,
+			       const char *value)
+{
+	const char *at = find_setting(open + 1, key);
+
+	if (!*at)
+		return NULL;
+	if (!token_is_name(at, key))
+		return value ? append_setting(text, open, at, key, value) : strdup(text);
+	if (!value)
+		return remove_setting(text, at);
+	return splice_text(text, find_value(at), find_value_end(find_value(at)), value);
+}
+
+char *config_text_set_key(const char *text, const struct config_text_place *place, const char *key,
+			  const char *value)
+{
+	const char *open = find_place(text, place), *dot = strchr(key, '.'), *inner;
+	_cleanup_free_ char *outer = NULL, *braces = NULL;
+
+	if (!open)
+		return NULL;
+	if (!dot)
+		return set_key_in_braces(text, open, key, value);
+	outer = strndup(key, (size_t)(dot - key));
+	if (!outer)
+		return NULL;
+	inner = find_braces(open + 1, outer);
+	if (inner)
+		return set_key_in_braces(text, inner, dot + 1, value);
+	if (!value)
+		return strdup(text);
+	if (asprintf(&braces, "{ %s = %s; }", dot + 1, value) < 0)
+		braces = NULL;
+	return braces ? set_key_in_braces(text, open, outer, braces) : NULL;
+}
+
+/* ---- whole entries ---- */
 
 char *config_text_remove_entry(const char *text, const char *group, const char *list,
 			       const char *name)

@@ -2,6 +2,8 @@
 /* Levenshtein distance between two short names, used to suggest corrections for typos. */
 #include "lib/util/distance.h"
 
+#include <stdbool.h>
+#include <stdio.h>
 #include <string.h>
 
 #define EDIT_LENGTH_MAX 48 /* Only this many characters of each name are compared. */
@@ -32,4 +34,18 @@ size_t edit_distance(const char *a, const char *b)
 		}
 	}
 	return row[m];
+}
+
+void nearest_name_offer(struct nearest_name *nearest, const char *name)
+{
+	size_t n = strlen(nearest->typed), m = strlen(name), shorter = n < m ? n : m;
+	size_t distance = edit_distance(nearest->typed, name);
+	bool is_prefix = shorter >= 3 && strncasecmp(nearest->typed, name, shorter) == 0;
+
+	if (!is_prefix && distance > (n < 4 ? 1 : n / 4 + 1))
+		return;
+	if (*nearest->name && distance >= nearest->distance)
+		return;
+	(void)snprintf(nearest->name, sizeof nearest->name, "%s", name);
+	nearest->distance = distance;
 }

@@ -7,4 +7,13 @@
 /* Levenshtein distance between two short names, used to suggest corrections for typos. */
 size_t edit_distance(const char *a, const char *b);
 
+/* The search for the name that a user has probably meant. Set `typed`, and zero the rest. */
+struct nearest_name {
+	const char *typed;
+	char name[256]; /* the best name so far, or "" if none is similar enough */
+	size_t distance;
+};
+/* A name is similar after a few edits, or if one of the two begins with the other. */
+void nearest_name_offer(struct nearest_name *nearest, const char *name);
+
 #endif

@@ -1,0 +1,79 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_INCLUDE_CONFIG_SERVICES_H
+#define HF_INCLUDE_CONFIG_SERVICES_H
+
+/*
+ * The services of a configuration, and its placement rules as conditions on the present state
+ * (docs/design/settings.md). No function here performs I/O.
+ */
+
+#include "include/config.h"
+
+/* `service add` names the objects of a service after it, with these suffixes. */
+#define SERVICE_MAIN_SUFFIX    "-service"
+#define SERVICE_FURTHER_SUFFIX "-unit" /* followed by a digit, for each unit but the main one */
+#define SERVICE_ADDRESS_SUFFIX "-ip"
+#define SERVICE_CHECK_SUFFIX   "-check"
+#define SERVICE_ALIVE_SUFFIX   "-alive" /* the monitor of a unit's containers */
+
+#define SERVICE_NAME_SIZE 256 /* as for a unit */
+
+struct config_service {
+	char name[SERVICE_NAME_SIZE];
+	uint16_t group;
+	uint16_t resource; /* the main resource, or UINT16_MAX if the service is a whole group */
+	bool shares_group; /* The group has another service. */
+};
+
+/*
+ * Iterates over the services, in the order of the groups. *cursor must be 0 at first. Returns false
+ * after the last service.
+ */
+bool config_next_service(const struct config *config, size_t *cursor, struct config_service *ret);
+/* Finds a service by its name or by the name of its main unit. Returns false if there is none. */
+bool config_find_service(const struct config *config, const char *name, struct config_service *ret);
+/* Describes a whole group as one service, even if it has several. */
+struct config_service config_group_as_service(const struct config *config, uint16_t group);
+bool config_service_has_resource(const struct config *config, const struct config_service *service,
+				 uint16_t resource);
+bool config_service_has_monitor(const struct config *config, const struct config_service *service,
+				uint16_t monitor);
+/*
+ * Returns what keeps a resource from running on two nodes: "isolation", "watchdog", "fencing",
+ * "lease" as for an address, "clone" if it may do so, or "none".
+ */
+const char *config_name_protection(const struct config *config,
+				   const struct resource_config *resource);
+/* Returns a check in short and without secrets, such as "smtp:25". The caller frees it. */
+char *config_describe_check(const struct monitor_config *monitor);
+
+/* ---- placement rules ---- */
+
+/* In ascending order of weight. */
+enum violation_kind {
+	VIOLATION_NONE,
+	VIOLATION_DISCOURAGED, /* It shares its node with `other` against a normal exclusion. */
+	VIOLATION_SEPARATED,   /* It follows `other`, which runs on another node (G21). */
+	VIOLATION_EXCLUDED,    /* It shares its node with `other` against an absolute one (G11). */
+	VIOLATION_BANNED,      /* Its node is not in its list. */
+};
+
+struct config_violation {
+	enum violation_kind kind;
+	uint16_t other; /* a group, or UINT16_MAX */
+};
+
+/*
+ * Returns the weightiest rule that the group violates. `placement` has the node of each group, or
+ * NODE_NONE if the group does not run.
+ */
+struct config_violation config_find_violation(const struct config *config,
+					      const uint8_t placement[GROUPS_MAX], uint16_t group);
+/*
+ * Finds a node among `usable` on which the group and its colocated groups would violate no rule,
+ * and updates `placement` for that move. Returns the node, or NODE_NONE.
+ */
+uint8_t config_plan_correction(const struct config *config, uint8_t placement[GROUPS_MAX],
+			       uint16_t group, node_mask usable);
+
+#endif

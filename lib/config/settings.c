@@ -1,0 +1,501 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* Finds the objects and keys that `holdfast set` names, and applies the assignments. */
+#include "lib/config/settings.h"
+
+#include "include/config_values.h"
+#include "lib/util/distance.h"
+
+#include <errno.h>
+#include <string.h>
+
+#define TARGETS_MAX  (1 + RESOURCES_MAX + MONITORS_MAX)
+#define CHECK_PREFIX "check_" /* selects a key of the monitors, as in check_interval */
+
+/* ---- objects ---- */
+
+static const enum config_section named_sections[] = {CONFIG_GROUP, CONFIG_RESOURCE, CONFIG_MONITOR,
+						     CONFIG_NODE, CONFIG_EXCLUSION};
+#define N_NAMED_SECTIONS (sizeof named_sections / sizeof *named_sections)
+
+static struct settings_object make_service_object(const struct config *config,
+						  const struct config_service *service)
+{
+	return (struct settings_object){.is_service = true,
+					.service = *service,
+					.target = {CONFIG_GROUP, &config->groups[service->group]}};
+}
+
+static bool find_in_section(const struct config *config, enum config_section section,
+			    const char *name, struct settings_object *ret)
+{
+	int i = config_find_object(config, section, name);
+	struct config_service service;
+
+	if (i < 0)
+		return false;
+	*ret = (struct settings_object){
+		.target = {section, config_get_object(config, section, (size_t)i)}};
+	if (section != CONFIG_GROUP)
+		return true;
+	/* The keys of a group with one service include those of its main resource. */
+	for (size_t cursor = 0; config_next_service(config, &cursor, &service);) {
+		if (service.group == i && !service.shares_group) {
+			*ret = make_service_object(config, &service);
+			return true;
+		}
+	}
+	service = config_group_as_service(config, (uint16_t)i);
+	*ret = make_service_object(config, &service);
+	return true;
+}
+
+static void suggest_object(const struct config *config, struct nearest_name *nearest)
+{
+	struct config_service service;
+
+	nearest_name_offer(nearest, "cluster");
+	for (size_t cursor = 0; config_next_service(config, &cursor, &service);)
+		nearest_name_offer(nearest, service.name);
+	for (size_t s = 0; s < N_NAMED_SECTIONS; s++) {
+		const char *name;
+
+		for (size_t i = 0; (name = config_get_object(config, named_sections[s], i)); i++)
+			nearest_name_offer(nearest, name);
+	}
+}
+
+/* Returns the name in "KIND:NAME", or NULL if the text has another prefix. */
+static const char *skip_kind(const char *text, const char *kind)
+{
+	size_t n = strlen(kind);
+
+	return strncmp(text, kind, n) == 0 && text[n] == ':' ? text + n + 1 : NULL;
+}
+
+/* A group, its service and its resource often have one name, and that is not ambiguous. */
+static bool includes_object(const struct config *config, const struct settings_object *outer,
+			    const struct settings_object *inner)
+{
+	const struct resource_config *resource = inner->target.object;
+	const struct monitor_config *monitor = inner->target.object;
+
+	if (!outer->is_service)
+		return false;
+	if (inner->is_service)
+		return inner->service.group == outer->service.group;
+	if (inner->target.section == CONFIG_RESOURCE)
+		return resource->group == outer->service.group;
+	return inner->target.section == CONFIG_MONITOR &&
+	       config_get_monitor_group(config, monitor) == outer->service.group;
+}
+
+static int find_object(const struct config *config, const char *name, struct settings_object *ret,
+		       struct config_settings_error *error)
+{
+	struct nearest_name nearest = {.typed = name};
+	struct config_service service;
+	bool found = config_find_service(config, skip_kind(name, "service") ?: name, &service);
+
+	if (found)
+		*ret = make_service_object(config, &service);
+	if (strcmp(name, "cluster") == 0) {
+		*ret = (struct settings_object){.target = {CONFIG_CLUSTER, config}};
+		return 0;
+	}
+	for (size_t s = 0; s < N_NAMED_SECTIONS; s++) {
+		const char *kind = config_section_to_string(named_sections[s]);
+		struct settings_object other;
+
+		if (!find_in_section(config, named_sections[s], skip_kind(name, kind) ?: name,
+				     &other))
+			continue;
+		if (found && !includes_object(config, ret, &other))
+			return settings_set_error(
+				error, "NoSuchObject",
+				"several objects are called '%s'. Name one as %s:%s or %s:%s", name,
+				s && !ret->is_service
+					? config_section_to_string(ret->target.section)
+				: config_find_service(config, name, &service) ? "service"
+									      : "group",
+				name, kind, name);
+		if (!found)
+			*ret = other;
+		found = true;
+	}
+	if (found)
+		return 0;
+	suggest_object(config, &nearest);
+	return settings_set_error(
+		error, "NoSuchObject",
+		"there is no service, group, resource, monitor or node '%.100s'. %s%s%s", name,
+		*nearest.name ? "Did you mean '" : "To list the services: holdfast service list",
+		nearest.name, *nearest.name ? "'?" : "");
+}
+
+uint16_t config_settings_get_group(const struct config *config, const char *object)
+{
+	struct config_settings_error error;
+	struct settings_object found;
+
+	if (find_object(config, object, &found, &error) < 0 || !found.is_service)
+		return UINT16_MAX;
+	return found.service.group;
+}
+
+/* ---- keys ---- */
+
+struct target_list {
+	struct settings_target items[TARGETS_MAX];
+	size_t n;
+};
+
+/* Lists the objects whose keys the object has, in the order in which a key is looked up. */
+static void list_targets(const struct config *config, const struct settings_object *object,
+			 struct target_list *ret)
+{
+	const struct config_service *service = &object->service;
+
+	ret->items[0] = object->target;
+	ret->n = 1;
+	if (!object->is_service)
+		return;
+	if (service->resource != UINT16_MAX)
+		ret->items[ret->n++] = (struct settings_target){
+			CONFIG_RESOURCE, &config->resources[service->resource]};
+	for (uint16_t m = 0; m < config->n_monitors; m++)
+		if (config_service_has_monitor(config, service, m))
+			ret->items[ret->n++] =
+				(struct settings_target){CONFIG_MONITOR, &config->monitors[m]};
+	for (uint16_t r = 0; r < config->n_resources; r++)
+		if (r != service->resource && config_service_has_resource(config, service, r))
+			ret->items[ret->n++] =
+				(struct settings_target){CONFIG_RESOURCE, &config->resources[r]};
+}
+
+/* A name or type identifies the object, and every local user can see a command line. */
+static bool is_settable(const struct config_key *key)
+{
+	return key->type && !key->local && !key->type->secret && strcmp(key->name, "name") != 0 &&
+	       strcmp(key->name, "type") != 0 && strcmp(key->name, "removed") != 0;
+}
+
+/* `name` may select a member, as in "parameters.port". */
+static const struct config_key *find_key(struct settings_target target, const char *name)
+{
+	const struct config_key *key;
+	char base[64];
+
+	(void)snprintf(base, sizeof base, "%.*s", (int)strcspn(name, "."), name);
+	key = config_key_find(target.section, target.object, base);
+	if (!key || !key->type || (strchr(name, '.') && !(key->type->kinds & KIND_GROUP)))
+		return NULL;
+	return key;
+}
+
+static bool is_common_key(enum config_section section, const struct config_key *key)
+{
+	for (const struct config_key *common = config_section_keys[section]; common->name; common++)
+		if (common == key)
+			return true;
+	return false;
+}
+
+static const struct settings_shortcut *find_shortcut(const struct settings_object *object,
+						     const char *name)
+{
+	for (size_t i = 0; object->is_service && settings_shortcuts[i]; i++)
+		if (strcmp(settings_shortcuts[i]->name, name) == 0)
+			return settings_shortcuts[i];
+	return NULL;
+}
+
+static int refuse_unknown_key(struct settings_edit *edit, const struct target_list *targets,
+			      const char *object, const char *name)
+{
+	struct nearest_name nearest = {.typed = name};
+	char hint[sizeof nearest.name + 32] = "";
+
+	for (size_t i = 0; edit->object.is_service && settings_shortcuts[i]; i++)
+		nearest_name_offer(&nearest, settings_shortcuts[i]->name);
+	for (const struct settings_target *t = targets->items; t < targets->items + targets->n; t++)
+		for (const struct config_key *key = NULL;
+		     (key = config_key_next(t->section, t->object, key));)
+			if (is_settable(key))
+				nearest_name_offer(&nearest, key->name);
+	if (*nearest.name)
+		(void)snprintf(hint, sizeof hint, " Did you mean '%s'?", nearest.name);
+	return settings_set_error(edit->error, "NoSuchKey",
+				  "%s has no key '%.100s'.%s To list its keys: holdfast set %s",
+				  object, name, hint, object);
+}
+
+/* Removes the targets that lack the key. Returns the key's name, without CHECK_PREFIX. */
+static const char *select_targets(struct target_list *targets, const char *name)
+{
+	bool only_monitors = strncmp(name, CHECK_PREFIX, strlen(CHECK_PREFIX)) == 0;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < targets->n; i++)
+		only_monitors &= !find_key(targets->items[i], name);
+	if (only_monitors)
+		name += strlen(CHECK_PREFIX);
+	for (size_t i = 0; i < targets->n; i++)
+		if (find_key(targets->items[i], name) &&
+		    (!only_monitors || targets->items[i].section == CONFIG_MONITOR))
+			targets->items[kept++] = targets->items[i];
+	targets->n = kept;
+	return name;
+}
+
+static bool is_main_target(const struct settings_edit *edit, struct settings_target target)
+{
+	uint16_t resource = edit->object.service.resource;
+
+	return target.object == edit->object.target.object ||
+	       (resource != UINT16_MAX && target.object == &edit->config->resources[resource]);
+}
+
+static bool is_member_name(const char *name)
+{
+	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+				      "0123456789_-";
+
+	return *name && !name[strspn(name, allowed)];
+}
+
+static int assign_table_key(struct settings_edit *edit, const char *object,
+			    const struct config_assignment *assignment)
+{
+	static struct target_list targets;
+	const struct settings_target *first = targets.items;
+	const struct config_key *key;
+	const char *name;
+	int r = 0;
+
+	list_targets(edit->config, &edit->object, &targets);
+	name = select_targets(&targets, assignment->key);
+	if (targets.n == 0 || (strchr(name, '.') && !is_member_name(strchr(name, '.') + 1))) {
+		list_targets(edit->config, &edit->object, &targets);
+		return refuse_unknown_key(edit, &targets, object, assignment->key);
+	}
+	key = find_key(*first, name);
+	if (!is_settable(key))
+		return settings_refuse(edit, "%s can be changed only with: holdfast config edit",
+				       key->name);
+	if (!assignment->value && key->required)
+		return settings_refuse(edit, "%s has no default, so it needs a value", key->name);
+	if (is_main_target(edit, *first))
+		targets.n = 1;
+	/* A key such as `interval` applies to all checks, but a URL or a device to only one. */
+	if (targets.n > 1 && targets.items[1].section == first->section &&
+	    !is_common_key(first->section, key))
+		return settings_refuse(edit, "both %s and %s have the key %s. Name one of them",
+				       settings_get_name(*first),
+				       settings_get_name(targets.items[1]), key->name);
+	for (size_t i = 0; r >= 0 && i < targets.n; i++)
+		if (targets.items[i].section == first->section)
+			r = settings_write(edit, targets.items[i], name, assignment->value);
+	return r;
+}
+
+/* ---- editing ---- */
+
+static int report_invalid_text(struct settings_edit *edit, const struct config_report *report)
+{
+	for (size_t i = 0; i < report->n; i++)
+		if (!report->problem[i].warning)
+			return settings_refuse(edit, "%s", report->problem[i].text);
+	return settings_refuse(edit, "out of memory");
+}
+
+/*
+ * Parses the edited text. Several keys may be valid only together, so only the last parse checks
+ * their combination.
+ */
+static int reload(struct settings_edit *edit, const char *object, bool is_final)
+{
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	struct config *config = NULL;
+	int r;
+
+	if (!report)
+		return settings_refuse(edit, "out of memory");
+	r = is_final ? config_load_text("", edit->text, &config, report)
+		     : config_load_validated_text(edit->text, &config, report);
+	if (r < 0)
+		return report_invalid_text(edit, report);
+	config_free(edit->config);
+	edit->config = config;
+	/* A service may be called after its unit, which is a key too. */
+	return is_final ? 0 : find_object(config, object, &edit->object, edit->error);
+}
+
+enum edit_pass { PASS_NEW_OBJECTS, PASS_TABLE_KEYS, PASS_RULES, PASS_COUNT_ };
+
+static int run_pass(struct settings_edit *edit, const char *object, enum edit_pass pass,
+		    const struct config_assignment *assignments, size_t n)
+{
+	bool is_outdated = pass == PASS_RULES;
+	int r = 0;
+
+	for (const struct config_assignment *a = assignments; r >= 0 && a < assignments + n; a++) {
+		const struct settings_shortcut *shortcut = find_shortcut(&edit->object, a->key);
+
+		if (!shortcut) {
+			r = pass == PASS_TABLE_KEYS ? assign_table_key(edit, object, a) : 0;
+			continue;
+		}
+		if (pass != (shortcut->creates_objects ? PASS_NEW_OBJECTS : PASS_RULES))
+			continue;
+		if (is_outdated)
+			r = reload(edit, object, false);
+		is_outdated = false;
+		if (r >= 0)
+			r = shortcut->set(edit, a->value);
+		if (r >= 0)
+			r = reload(edit, object, false);
+	}
+	return r;
+}
+
+static int check_assignments(struct settings_edit *edit,
+			     const struct config_assignment *assignments, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		const struct config_assignment *a = &assignments[i];
+
+		if (!config_is_valid_text(a->key, false) ||
+		    !config_is_valid_text(a->value ?: "", false))
+			return settings_refuse(
+				edit, "keys and values must be UTF-8 without control characters");
+		for (size_t k = 0; k < i; k++)
+			if (strcmp(assignments[k].key, a->key) == 0)
+				return settings_refuse(
+					edit, "%.100s is given twice. Separate values with commas",
+					a->key);
+	}
+	return 0;
+}
+
+int config_settings_edit(const char *text, const struct config_settings_change *change, char **ret,
+			 struct config_settings_error *error)
+{
+	const char *object = change->object;
+	struct settings_edit edit = {.text = strdup(text), .error = error};
+	int r = edit.text ? check_assignments(&edit, change->assignments, change->n)
+			  : settings_refuse(&edit, "out of memory");
+
+	if (r >= 0)
+		r = reload(&edit, object, false);
+	for (enum edit_pass pass = 0; r >= 0 && pass < PASS_COUNT_; pass++)
+		r = run_pass(&edit, object, pass, change->assignments, change->n);
+	if (r >= 0)
+		r = reload(&edit, object, true);
+	if (r >= 0)
+		*ret = TAKE_PTR(edit.text);
+	free(edit.text);
+	config_free(edit.config);
+	return r;
+}
+
+/* ---- describing ---- */
+
+static json_t *describe_shortcut(const struct config *config, const struct config_service *service,
+				 const struct settings_shortcut *shortcut)
+{
+	_cleanup_list_ struct settings_list list = {};
+	_cleanup_free_ char *value = NULL;
+
+	shortcut->get(config, service, &list);
+	value = settings_list_join(&list);
+	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:[]}", "key", shortcut->name, "object",
+			 service->name, "value", value, "default", "", "expects", shortcut->expects,
+			 "choices");
+}
+
+static json_t *list_choices(const struct config_type *type)
+{
+	json_t *choices =
+		type->kinds & KIND_BOOL ? json_pack("[s, s]", "true", "false") : json_array();
+
+	for (const char *const *word = type->choices; word && *word; word++)
+		if (**word && (!(type->kinds & KIND_BOOL) ||
+			       (strcmp(*word, "true") != 0 && strcmp(*word, "false") != 0)))
+			(void)json_array_append_new(choices, json_string(*word));
+	return choices;
+}
+
+/* The texts of the types describe the syntax of the file, with its quotes and brackets. */
+static const char *describe_type(const struct config_key *key)
+{
+	const struct config_type *type = key->type;
+
+	if (key->help)
+		return key->help;
+	if (type == &config_type_command)
+		return "a program and its arguments";
+	if (type->kinds & KIND_GROUP)
+		return "KEY.NAME=VALUE";
+	if (type->kinds & KIND_LIST)
+		return "a list with commas";
+	if (type->unit)
+		return "a duration, such as 10s";
+	if (!strstr(type->expect, "quotes"))
+		return type->expect;
+	return type->kinds & KIND_NUMBER ? "a number" : "a text";
+}
+
+static json_t *describe_key(const struct config *config, struct settings_target target,
+			    const struct config_key *key, const char *name)
+{
+	_cleanup_free_ char *value = settings_format_value(config, target, key);
+
+	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:o}", "key", name, "object",
+			 settings_get_name(target), "value", value, "default",
+			 key->default_value ?: "", "expects", describe_type(key), "choices",
+			 list_choices(key->type));
+}
+
+/* Adds a key unless an earlier one hides it. A hidden key of a monitor has CHECK_PREFIX. */
+static void add_key(const struct config *config, struct settings_target target,
+		    const struct config_key *key, json_t *keys)
+{
+	const json_t *earlier = json_object_get(keys, key->name);
+	char name[96];
+
+	(void)snprintf(name, sizeof name, "%s%s", earlier ? CHECK_PREFIX : "", key->name);
+	if (earlier &&
+	    (target.section != CONFIG_MONITOR ||
+	     config_find_monitor(config, json_string_value(json_object_get(earlier, "object"))) >=
+		     0))
+		return;
+	if (!json_object_get(keys, name))
+		(void)json_object_set_new(keys, name, describe_key(config, target, key, name));
+}
+
+json_t *config_settings_describe(const struct config *config, const char *name,
+				 struct config_settings_error *error)
+{
+	static struct target_list targets;
+	json_auto_t *keys = json_object();
+	struct settings_object object;
+	json_t *list, *entry;
+	const char *key_name;
+
+	if (find_object(config, name, &object, error) < 0)
+		return NULL;
+	for (size_t i = 0; object.is_service && settings_shortcuts[i]; i++)
+		(void)json_object_set_new(
+			keys, settings_shortcuts[i]->name,
+			describe_shortcut(config, &object.service, settings_shortcuts[i]));
+	list_targets(config, &object, &targets);
+	for (const struct settings_target *t = targets.items; t < targets.items + targets.n; t++)
+		for (const struct config_key *key = NULL;
+		     (key = config_key_next(t->section, t->object, key));)
+			if (is_settable(key))
+				add_key(config, *t, key, keys);
+	list = json_array();
+	json_object_foreach (keys, key_name, entry)
+		(void)json_array_append(list, entry);
+	return list;
+}

@@ -1,0 +1,267 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The key `address` of a service: its floating IPs, and the checks that use them. */
+#include "lib/config/settings.h"
+
+#include "include/resource_type.h"
+#include "lib/util/confwrite.h"
+
+#include <arpa/inet.h>
+#include <string.h>
+
+#define ADDRESS_SIZE (INET6_ADDRSTRLEN + sizeof "/128")
+
+static const char *format_host(const struct net_fip_config *fip, char ret[ADDRESS_SIZE])
+{
+	return inet_ntop(fip->family, &fip->address, ret, ADDRESS_SIZE);
+}
+
+static bool is_address_of(const struct config *config, const struct config_service *service,
+			  uint16_t resource)
+{
+	return config->resources[resource].fip &&
+	       config_service_has_resource(config, service, resource);
+}
+
+static void get_addresses(const struct config *config, const struct config_service *service,
+			  struct settings_list *ret)
+{
+	ret->buffer = calloc(GROUPS_MAX, ADDRESS_SIZE);
+	for (uint16_t r = 0; ret->buffer && r < config->n_resources && ret->n < GROUPS_MAX; r++) {
+		const struct net_fip_config *fip = config->resources[r].fip;
+		char *text = ret->buffer + ret->n * ADDRESS_SIZE;
+
+		if (!is_address_of(config, service, r))
+			continue;
+		(void)format_host(fip, text);
+		if (fip->prefix)
+			(void)snprintf(text + strlen(text), sizeof "/128", "/%u", fip->prefix);
+		settings_list_add(ret, text);
+	}
+}
+
+/* Returns whether the first `n` bytes of `text` are the address, in any notation. */
+static bool is_same_host(const struct net_fip_config *fip, const char *text, size_t n)
+{
+	struct in6_addr parsed;
+	char host[ADDRESS_SIZE];
+
+	(void)snprintf(host, sizeof host, "%.*s", (int)n, text);
+	return inet_pton(fip->family, host, &parsed) == 1 &&
+	       memcmp(&parsed, &fip->address, fip->family == AF_INET ? 4 : 16) == 0;
+}
+
+/* ---- the checks ---- */
+
+/* Returns the host in a valid URL. *ret_n is its length, which includes any brackets. */
+static const char *find_url_host(const char *url, size_t *ret_n)
+{
+	const char *host = strstr(url, "://") + strlen("://");
+
+	*ret_n = *host == '[' ? strcspn(host, "]") + 1 : strcspn(host, ":/?");
+	return host;
+}
+
+static bool connects_to(const struct monitor_config *m, const struct net_fip_config *fip)
+{
+	const char *host;
+	size_t n;
+
+	if (!m->url)
+		return m->address && is_same_host(fip, m->address, strlen(m->address));
+	host = find_url_host(m->url, &n);
+	return *host == '[' ? is_same_host(fip, host + 1, n - 2) : is_same_host(fip, host, n);
+}
+
+static int redirect_monitor(struct settings_edit *edit, const struct monitor_config *m,
+			    const char *address)
+{
+	const struct settings_target target = {CONFIG_MONITOR, m};
+	bool is_ipv6 = strchr(address, ':');
+	_cleanup_free_ char *url = NULL;
+	char host[ADDRESS_SIZE];
+	const char *old;
+	size_t n;
+
+	(void)snprintf(host, sizeof host, "%.*s", (int)strcspn(address, "/"), address);
+	if (!m->url)
+		return settings_write(edit, target, "address", host);
+	old = find_url_host(m->url, &n);
+	if (asprintf(&url, "%.*s%s%s%s%s", (int)(old - m->url), m->url, is_ipv6 ? "[" : "", host,
+		     is_ipv6 ? "]" : "", old + n) < 0) {
+		url = NULL;
+		return settings_refuse(edit, "out of memory");
+	}
+	return settings_write(edit, target, "url", url);
+}
+
+static bool mentions_host(const char *text, const char *host)
+{
+	for (const char *at = text; (at = strstr(at, host)); at++)
+		if ((at == text || !strchr("0123456789.", at[-1])) &&
+		    (!at[strlen(host)] || !strchr("0123456789abcdef", at[strlen(host)])))
+			return true;
+	return false;
+}
+
+/* A check of the old address would fail, and restart the service. `address` may be NULL. */
+static int redirect_monitors(struct settings_edit *edit, const struct net_fip_config *old,
+			     const char *address)
+{
+	char host[ADDRESS_SIZE];
+	int r = 0;
+
+	(void)format_host(old, host);
+	for (uint16_t i = 0; r >= 0 && i < edit->config->n_monitors; i++) {
+		const struct monitor_config *m = &edit->config->monitors[i];
+
+		for (char *const *word = m->command; word && *word; word++)
+			if (mentions_host(*word, host))
+				return settings_refuse(edit,
+						       "the command of monitor %s contains %s. "
+						       "Change both with: holdfast config edit",
+						       m->name, host);
+		if (!connects_to(m, old))
+			continue;
+		if (!address)
+			return settings_refuse(edit,
+					       "monitor %s checks %s. Change or remove that check "
+					       "first",
+					       m->name, host);
+		r = redirect_monitor(edit, m, address);
+	}
+	return r;
+}
+
+/* ---- the resources ---- */
+
+static int change_address(struct settings_edit *edit, const struct resource_config *resource,
+			  const char *address)
+{
+	const struct net_fip_config *old = resource->fip;
+	bool is_same = is_same_host(old, address, strcspn(address, "/"));
+	int r;
+
+	if (is_same && !strchr(address, '/'))
+		return 0;
+	r = settings_write(edit, (struct settings_target){CONFIG_RESOURCE, resource}, "address",
+			   address);
+	return r < 0 || is_same ? r : redirect_monitors(edit, old, address);
+}
+
+/* `gone` has the names of all resources that are removed. */
+static int drop_dependencies(struct settings_edit *edit, const struct settings_list *gone)
+{
+	const struct config *config = edit->config;
+	int r = 0;
+
+	for (uint16_t i = 0; r >= 0 && i < config->n_resources; i++) {
+		const struct resource_config *resource = &config->resources[i];
+		struct settings_list kept = {};
+
+		for (uint8_t k = 0; k < resource->n_deps; k++)
+			if (!settings_list_has(gone, config->resources[resource->deps[k]].name))
+				settings_list_add(&kept, config->resources[resource->deps[k]].name);
+		if (kept.n < resource->n_deps && !settings_list_has(gone, resource->name))
+			r = settings_list_write(edit,
+						(struct settings_target){CONFIG_RESOURCE, resource},
+						"depends", &kept);
+	}
+	return r;
+}
+
+/* `heir` is a remaining address, or NULL. */
+static int remove_address(struct settings_edit *edit, const struct resource_config *resource,
+			  const char *heir)
+{
+	int r = redirect_monitors(edit, resource->fip, heir);
+
+	if (r < 0)
+		return r;
+	return settings_take_text(
+		edit, config_text_remove_entry(edit->text, settings_get_name(edit->object.target),
+					       "resources", resource->name));
+}
+
+/*
+ * The units get no dependency on a further address, because that would restart them. The address of
+ * a clone depends on it. `number` is that of the previous new address, or 0.
+ */
+static int add_address(struct settings_edit *edit, const char *address, unsigned int *number)
+{
+	const struct config_service *service = &edit->object.service;
+	const char *group = settings_get_name(edit->object.target);
+	const struct resource_config *main_resource =
+		service->resource != UINT16_MAX ? &edit->config->resources[service->resource]
+						: NULL;
+	_cleanup_free_ char *entry = NULL;
+	char name[NAME_SIZE], suffix[16] = "";
+
+	do {
+		if (++*number > 1)
+			(void)snprintf(suffix, sizeof suffix, "%u", *number);
+		(void)snprintf(name, sizeof name, "%.24s" SERVICE_ADDRESS_SUFFIX "%.4s", group,
+			       suffix);
+	} while (config_find_resource(edit->config, name) >= 0);
+	if (main_resource && main_resource->everywhere)
+		entry = confwrite_format(
+			"{ type = \"fip\"; name = \"%s\"; address = \"%s\"; depends = \"%s\"; }",
+			name, address, main_resource->name);
+	else
+		entry = confwrite_format("{ type = \"fip\"; name = \"%s\"; address = \"%s\"; }",
+					 name, address);
+	return settings_take_text(
+		edit, entry ? config_text_add_entry(edit->text, group, "resources", entry) : NULL);
+}
+
+/* Gives each resource without an address the first free one, or its own if `must_match`. */
+static void assign_addresses(const struct settings_edit *edit, struct settings_list *free_addresses,
+			     bool must_match, const char *assigned[RESOURCES_MAX])
+{
+	for (uint16_t r = 0; r < edit->config->n_resources; r++) {
+		if (!is_address_of(edit->config, &edit->object.service, r))
+			continue;
+		for (size_t i = 0; !assigned[r] && i < free_addresses->n; i++) {
+			const char *word = free_addresses->words[i];
+
+			if (word && (!must_match || is_same_host(edit->config->resources[r].fip,
+								 word, strcspn(word, "/"))))
+				assigned[r] = TAKE_PTR(free_addresses->words[i]);
+		}
+	}
+}
+
+static int set_addresses(struct settings_edit *edit, const char *value)
+{
+	_cleanup_list_ struct settings_list addresses = {};
+	const char *assigned[RESOURCES_MAX] = {}, *heir;
+	struct settings_list gone = {};
+	unsigned int number = 0;
+	int r = settings_list_parse(edit, value, ", ", &addresses);
+
+	if (r < 0)
+		return r;
+	heir = addresses.n ? addresses.words[0] : NULL;
+	assign_addresses(edit, &addresses, true, assigned);
+	assign_addresses(edit, &addresses, false, assigned);
+	for (uint16_t i = 0; r >= 0 && i < edit->config->n_resources; i++) {
+		const struct resource_config *resource = &edit->config->resources[i];
+
+		if (assigned[i]) {
+			r = change_address(edit, resource, assigned[i]);
+		} else if (is_address_of(edit->config, &edit->object.service, i)) {
+			settings_list_add(&gone, resource->name);
+			r = remove_address(edit, resource, heir);
+		}
+	}
+	for (size_t i = 0; r >= 0 && i < addresses.n; i++)
+		if (addresses.words[i])
+			r = add_address(edit, addresses.words[i], &number);
+	return r < 0 ? r : drop_dependencies(edit, &gone);
+}
+
+const struct settings_shortcut settings_address_key = {
+	.name = "address",
+	.expects = "floating IPs, such as 10.0.0.100/24",
+	.creates_objects = true,
+	.set = set_addresses,
+	.get = get_addresses};
