@@ -17,6 +17,10 @@
 #define CONFIG_TXN_NODES_MAX   32
 #define CONFIG_TXN_ERRMSG_SIZE (VARLINK_HOST_ERROR_SIZE + 256)
 
+/* Parts of two warnings in transaction.problems, which `holdfast set` treats specially. */
+#define CONFIG_WARNING_REVERTS		"the file reverts changes made by configuration"
+#define CONFIG_WARNING_UNUSABLE_ADDRESS "this node cannot use the new address"
+
 /* The daemon of one participating node. */
 struct txn_participant {
 	char name[64];

@@ -343,6 +343,23 @@ FIELD(statistics, WALL, last_wall_us, .label = "Last Verdict")
 FIELD(statistics, TEXT, text, .label = "Verdict")
 END
 
+OBJECT(service)
+FIELD(service, TEXT, name, .column = "NAME")
+FIELD(service, TEXT, condition, .column = "STATUS")
+FIELD(service, TEXT, node, .column = "NODE", .none = "-")
+FIELD(service, JSON, addresses, .column = "ADDRESS", .none = "-")
+FIELD(service, JSON, data, .column = "DATA", .none = "-")
+FIELD(service, JSON, checks, .column = "CHECK", .none = "-")
+FIELD(service, TEXT, protection, .column = "PROTECTION")
+FIELD(service, JSON, last_interruption, .column = "LAST INTERRUPTION")
+FIELD(service, TEXT, group)
+FIELD(service, FLAG, shares_group)
+FIELD(service, TEXT, resource)
+FIELD(service, TEXT, unit)
+FIELD(service, JSON, monitors)
+FIELD(service, JSON, volumes)
+END
+
 OBJECT(exclusion)
 FIELD(exclusion, TEXT, name)
 FIELD(exclusion, TEXT, kind, .label = "Type")

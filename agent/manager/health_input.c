@@ -652,6 +652,24 @@ static void discount_non_voters(struct health_input *facts)
 	}
 }
 
+/* A group that is stopping or moving already violates no rule. */
+static void collect_violations(const struct request_context *req)
+{
+	uint8_t placement[GROUPS_MAX];
+
+	for (uint16_t g = 0; g < req->config->n_groups; g++) {
+		const struct health_group *group = &req->health->groups[g];
+		bool is_moving =
+			group->desired.target != NODE_NONE && group->desired.target != group->owner;
+
+		placement[g] = group->wanted && group->current == group->owner && !is_moving
+				       ? group->current
+				       : NODE_NONE;
+	}
+	for (uint16_t g = 0; g < req->config->n_groups; g++)
+		req->health->groups[g].violation = config_find_violation(req->config, placement, g);
+}
+
 void health_input_collect(const struct request_context *req)
 {
 	struct health_input *facts = req->health;
@@ -685,6 +703,7 @@ void health_input_collect(const struct request_context *req)
 		req); /* must come after the loop above, whose node entries it updates */
 	for (uint16_t g = 0; g < facts->n_groups; g++)
 		collect_group_health(req, g);
+	collect_violations(req);
 	collect_resource_health(req);
 	collect_unprotected_data(req);
 	for (uint16_t m = 0; m < facts->n_monitors; m++)

@@ -259,6 +259,8 @@ json_t *handle_get_status(struct request_context *req)
 			(void)json_object_set_new(
 				status, lists[i].name,
 				status_list_to_json(req, lists[i].n, lists[i].to_json));
+	if (string_array_contains(only, "services"))
+		(void)json_object_set_new(status, "services", status_services_to_json(req));
 	return json_pack("{s:o}", "status", status);
 }
 

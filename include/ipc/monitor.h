@@ -166,6 +166,12 @@ struct monitor_report {
 /* Reads the configuration from standard input, and calls monitor_run_event_loop(). */
 int monitor_process_main(int argc, char **argv);
 /*
+ * With this argument, holdfast-work runs the method MonitorTry: it reads the parameters from
+ * standard input, and prints the output.
+ */
+#define MONITOR_TRIAL_ARGUMENT "try-monitor"
+int monitor_trial_main(void);
+/*
  * Runs the checks according to the commands that arrive on standard output, which is a
  * SOCK_SEQPACKET socket. Returns only on failure.
  */

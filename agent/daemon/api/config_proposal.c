@@ -3,6 +3,7 @@
 
 #include "agent/daemon/api/config_restart.h"
 #include "agent/daemon/api/config_txn.h"
+#include "include/config_client.h"
 #include "include/config_key.h"
 #include "include/config_replicas.h"
 #include "include/config_tiebreakers.h"
@@ -59,19 +60,37 @@ bool config_proposal_is_agreed(const struct daemon_context *ctx, const struct co
 	       !info.config_replaced;
 }
 
+static bool has_address(const struct config *config, const struct net_fip_config *fip)
+{
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct net_fip_config *other = config->resources[i].fip;
+
+		if (other && other->family == fip->family &&
+		    memcmp(&other->address, &fip->address, sizeof fip->address) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* A missing subnet is no error, because the network may be changed after the configuration. */
 static void check_fip_interface_exists(const struct config_txn *txn, const struct config *config,
 				       uint16_t index, struct config_report *report)
 {
 	const struct resource_config *r = &config->resources[index];
 	const struct group_config *g = &config->groups[r->group];
+	struct net_fip_location location;
 
-	for (uint8_t i = 0; i < g->n_nodes; i++)
-		if (g->nodes[i] == txn->ctx->self && r->fip && r->fip->interface[0] &&
-		    !net_has_interface(txn->net, r->fip->interface))
-			config_report_error(report, r->line,
-					    "resource \"%s\": there is no interface \"%s\" on "
-					    "this node",
-					    r->name, r->fip->interface);
+	if (!r->fip || !memchr(g->nodes, txn->ctx->self, g->n_nodes))
+		return;
+	if (r->fip->interface[0] && !net_has_interface(txn->net, r->fip->interface))
+		config_report_error(report, r->line,
+				    "resource \"%s\": there is no interface \"%s\" on this node",
+				    r->name, r->fip->interface);
+	else if (!has_address(txn->ctx->config, r->fip) &&
+		 net_fip_locate(txn->net, r->fip, &location) == -ENODEV)
+		config_report_warning(report, r->line,
+				      "resource \"%s\": " CONFIG_WARNING_UNUSABLE_ADDRESS " %s",
+				      r->name, location.text);
 }
 
 /*

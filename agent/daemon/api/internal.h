@@ -95,6 +95,7 @@ void logins_free_all(struct api *api);
 /* ---- agent/daemon/api/steps.c ---- */
 
 void method_database_step(struct varlink_call *call, json_t *parameters, void *userdata);
+void method_monitor_try(struct varlink_call *call, json_t *parameters, void *userdata);
 void method_unit_step(struct varlink_call *call, json_t *parameters, void *userdata);
 void method_volume_checksums(struct varlink_call *call, json_t *parameters, void *userdata);
 void method_storage_check(struct varlink_call *call, json_t *parameters, void *userdata);

@@ -193,6 +193,7 @@ static const struct varlink_method methods[] = {
 	{METHOD("AccountList"), VARLINK_ACCESS_VIEW, forward_short_query},
 	{METHOD("DatabaseStep"), VARLINK_ACCESS_ADMIN, method_database_step},
 	{METHOD("UnitStep"), VARLINK_ACCESS_ADMIN, method_unit_step},
+	{METHOD("MonitorTry"), VARLINK_ACCESS_ADMIN, method_monitor_try},
 	{METHOD("OcfGetContext"), VARLINK_ACCESS_ADMIN, method_ocf_get_context},
 	{METHOD("OcfReport"), VARLINK_ACCESS_ADMIN, method_ocf_report},
 	{METHOD("OcfExchange"), VARLINK_ACCESS_ADMIN, method_ocf_exchange},

@@ -2,13 +2,15 @@
 /*
  * Methods that run one step of a command in a helper program. DatabaseStep serves `holdfast
  * postgres create` and `set` (docs/design/postgres-admin.md), and UnitStep serves `holdfast
- * service`. StorageCheck and VolumeChecksums inspect storage. The input and the output are passed
- * in memory files.
+ * service`. MonitorTry serves `holdfast set`. StorageCheck and VolumeChecksums inspect storage. The
+ * input and the output are passed in memory files.
  */
 #include "agent/daemon/api/internal.h"
 
+#include "include/ipc/monitor.h"
 #include "include/ipc/postgres.h"
 #include "include/ipc/volume.h"
+#include "include/ipc/worker.h"
 #include "lib/util/address.h"
 #include "lib/util/file.h"
 #include "lib/util/program.h"
@@ -192,6 +194,14 @@ void method_unit_step(struct varlink_call *call, json_t *parameters, void *userd
 
 	begin_step(api, call, &helper,
 		   json_object_update_new(parameters, added) < 0 ? NULL : parameters);
+}
+
+void method_monitor_try(struct varlink_call *call, json_t *parameters, void *userdata)
+{
+	static const struct step_helper helper = {
+		"check", WORKER_PROGRAM, MONITOR_TRIAL_ARGUMENT, {0}};
+
+	begin_step(userdata, call, &helper, parameters);
 }
 
 #define ARGUMENT_SIZE (VOLUME_LVM_SIZE + 16)

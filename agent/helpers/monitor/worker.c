@@ -228,7 +228,7 @@ static int init_monitor(struct worker *w, uint16_t index)
 	return r < 0 ? r : 0;
 }
 
-static int init_worker(struct worker *w)
+static int init_monitors(struct worker *w)
 {
 	int r = sd_event_new(&w->event);
 
@@ -241,6 +241,13 @@ static int init_worker(struct worker *w)
 	r = child_pool_init(w);
 	for (uint16_t i = 0; r >= 0 && i < w->n; i++)
 		r = init_monitor(w, i);
+	return r;
+}
+
+static int init_worker(struct worker *w)
+{
+	int r = init_monitors(w);
+
 	if (r >= 0)
 		r = sd_event_add_io(w->event, &w->socket_source, w->socket, EPOLLIN,
 				    on_daemon_socket, w);
@@ -251,16 +258,43 @@ static int init_worker(struct worker *w)
 	return r < 0 ? r : 0;
 }
 
-int monitor_run_event_loop(const struct config *config)
+static void block_child_signal(void)
 {
-	static struct worker worker;
 	sigset_t set;
-	int r;
 
-	proc_set_signals_ignored(true);
 	(void)sigemptyset(&set);
 	(void)sigaddset(&set, SIGCHLD);
 	(void)sigprocmask(SIG_SETMASK, &set, NULL);
+}
+
+int monitor_check_once(const struct config *config, struct monitor_update *ret)
+{
+	static struct worker worker;
+	struct monitor *m;
+	int r;
+
+	block_child_signal();
+	worker = (struct worker){.config = config, .socket = -1};
+	r = init_monitors(&worker);
+	if (r < 0)
+		return r;
+	m = &worker.monitors[0];
+	monitor_plan_start(&m->plan, false, clock_boottime());
+	begin_check(m, clock_boottime());
+	while (r >= 0 && !m->update.has_result)
+		r = sd_event_run(worker.event, UINT64_MAX);
+	child_pool_kill_all(&worker);
+	*ret = m->update;
+	return r < 0 ? r : 0;
+}
+
+int monitor_run_event_loop(const struct config *config)
+{
+	static struct worker worker;
+	int r;
+
+	proc_set_signals_ignored(true);
+	block_child_signal();
 	worker.config = config;
 	/*
 	 * Move the socket off standard output. Children would inherit it there, and the daemon

@@ -127,6 +127,9 @@ struct monitor_driver {
 	bool runs_when_failing;	 /* the check runs even while a failure is injected */
 };
 
+/* Runs one check of the first monitor, and waits for its result. Returns 0 or -errno. */
+_must_check_ int monitor_check_once(const struct config *config, struct monitor_update *ret);
+
 extern const struct monitor_driver monitor_driver_fip, monitor_driver_ping, monitor_driver_link,
 	monitor_driver_script, monitor_driver_pid, monitor_driver_process, monitor_driver_userspace,
 	monitor_driver_systemd, monitor_driver_dialog, monitor_driver_http, monitor_driver_disk,

@@ -5,6 +5,7 @@
  */
 #include "agent/helpers/worker/worker.h"
 
+#include "include/config_client.h"
 #include "include/config_values.h"
 #include "include/config_key.h"
 #include "include/config_tiebreakers.h"
@@ -193,7 +194,8 @@ static void warn_if_change_reverted(const struct config *config,
 	if (n)
 		config_report_warning(
 			report, 0,
-			"the file reverts changes made by configuration %s (%u differences, "
+			CONFIG_WARNING_REVERTS
+			" %s (%u differences, "
 			"such as: %.*s). If the file is outdated, start from the active "
 			"configuration: holdfast config export",
 			history->generation, n, (int)strcspn(first, "\n"), first);

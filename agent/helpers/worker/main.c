@@ -44,6 +44,8 @@ static int mlock_executable(struct dl_phdr_info *program, size_t, void *)
 int main(int argc, char **argv)
 {
 	log_set_name(WORKER_PROGRAM);
+	if (argc == 2 && strcmp(argv[1], MONITOR_TRIAL_ARGUMENT) == 0)
+		return monitor_trial_main();
 	if (argc < 2 || strcmp(argv[1], work_form) != 0) {
 		log_err(WORKER_PROGRAM " does not match the version of the running holdfastd. "
 				       "After an upgrade, run: holdfastd --hand-over");

@@ -1070,6 +1070,7 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 		check_always_running_agent(&input->groups[g], ret);
 		check_undeclared_guest(&input->groups[g], ret);
 	}
+	health_check_placement(input, ret);
 	check_observed_writes(input, ret);
 	health_check_storage(input, ret);
 	health_check_fencing(input, ret);

@@ -8,6 +8,7 @@
  * they can be tested with tables.
  */
 
+#include "include/config_services.h"
 #include "include/core.h"
 #include "include/hb.h"
 #include "include/predict.h"
@@ -201,6 +202,7 @@ struct health_group {
 	/* A resource whose probe has failed on the members in `unknown_on` (G22b), or NULL. */
 	const char *unknown;
 	node_mask unknown_on;
+	struct config_violation violation; /* a rule that forbids it to run on `current` */
 	node_mask late_writers; /* nodes that may have queued writes for a reserved disk (E16) */
 };
 
@@ -437,6 +439,7 @@ bool health_all_nodes_stopped(const struct health_input *input);
 void health_check_all_volumes(const struct health_input *input, struct health_report *report);
 /* Returns true if a volume of the group is being created. */
 bool health_group_awaits_volume(const struct health_input *input, const struct health_group *group);
+void health_check_placement(const struct health_input *input, struct health_report *report);
 void health_check_fencing(const struct health_input *input, struct health_report *report);
 /* Reports a fence operation that targets the node. */
 void health_check_fence_operation(const struct health_input *input, const struct health_node *node,
