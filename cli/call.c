@@ -290,6 +290,14 @@ json_t *call_get_status(struct cli *cli)
 	return json_is_object(status) ? json_incref(status) : NULL;
 }
 
+const json_t *call_get_status_with_services(struct cli *cli, uint64_t timeout_us)
+{
+	json_t *parameters = json_pack("{s:[s, s, s, s, s, s, s]}", "lists", "nodes", "groups",
+				       "resources", "monitors", "volumes", "databases", "services");
+
+	return json_object_get(call_agent(cli, "GetStatus", parameters, timeout_us), "status");
+}
+
 bool call_status_has_problem(const json_t *status, const char *code)
 {
 	const json_t *problem;

@@ -41,6 +41,8 @@ enum cli_exit call_and_print_pairing_key(struct cli *cli, const char *method, js
 					 uint64_t timeout_us, const char *next);
 /* Returns the Status object, which the caller owns. */
 json_t *call_get_status(struct cli *cli);
+/* Likewise, with the list "services" unless the daemon is too old. It is never freed. */
+const json_t *call_get_status_with_services(struct cli *cli, uint64_t timeout_us);
 /* Returns whether the verdict has a problem with this code (docs/problems.md). */
 bool call_status_has_problem(const json_t *status, const char *code);
 /*

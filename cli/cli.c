@@ -102,6 +102,19 @@ static char *escape_message(const char *message)
 	return fclose(f) == 0 ? text : NULL;
 }
 
+/* Adds the question after the first sentence of the message. */
+static void insert_suggestion(char **message, const char *name)
+{
+	const char *end = strstr(*message, ". ") ?: strchr(*message, '\0');
+	char *longer;
+
+	if (asprintf(&longer, "%.*s. Did you mean '%s'?%s", (int)(end - *message), *message, name,
+		     *end ? end + 1 : "") < 0)
+		return;
+	free(*message);
+	*message = longer;
+}
+
 static void __attribute__((format(printf, 3, 0)))
 print_error_message(const struct cli *cli, const char *error_id, const char *format, va_list args)
 {
@@ -109,6 +122,8 @@ print_error_message(const struct cli *cli, const char *error_id, const char *for
 
 	if (vasprintf(&message, format, args) < 0)
 		message = NULL;
+	if (message && cli->meant_name && strncmp(error_id, "NoSuch", strlen("NoSuch")) == 0)
+		insert_suggestion(&message, cli->meant_name);
 	text = escape_message(message ? message : "out of memory");
 	fprintf(cli->err, "holdfast: %s\n", text ? text : "out of memory");
 	if (cli->json && text)

@@ -46,6 +46,8 @@ struct cli {
 	 */
 	bool keep_going;
 	enum cli_exit failure; /* Exit code of the latest error. */
+	/* The nearest name to an unknown one, which a NoSuch... error suggests; or NULL. */
+	const char *meant_name;
 	/* Runs another command line in a child process, and returns its exit code. */
 	enum cli_exit (*run_nested)(char **argv, FILE *in, FILE *out, FILE *err);
 };
@@ -144,6 +146,18 @@ _Noreturn void cli_fail_unknown_option(struct cli *cli, const struct cli_command
  */
 enum cli_exit cli_complete(struct cli *cli, char *const *words);
 
+/* Returns the rest of a synopsis after its first placeholder, unless that one can repeat. */
+const char *cli_skip_placeholder(const char *arguments);
+
+/* ---- The names of services (names.c) ---- */
+
+/* Replaces each name of a service in `args` with the object that its placeholder asks for. */
+void cli_resolve_names(struct cli *cli, const struct cli_command *command, struct cli_args *args);
+/* Finds a service in the status by its name or its unit. Returns NULL if there is none. */
+const json_t *cli_find_service(const json_t *status, const char *name);
+/* Returns the nearest name for a placeholder such as "NODE", or NULL. It is never freed. */
+const char *cli_suggest_name(const json_t *status, const char *placeholder, const char *name);
+
 /* Returns the value of the command's option `name`, or NULL if the option was not given. */
 const char *cli_option_value(const struct cli_args *args, const char *name);
 static inline bool cli_has_option(const struct cli_args *args, const char *name)
@@ -229,6 +243,7 @@ cli_function cli_volume_create, cli_volume_resize, cli_volume_snapshot, cli_volu
 cli_function cli_config_check, cli_config_apply, cli_config_export, cli_config_diff,
 	cli_config_show;
 cli_function cli_service_add, cli_service_remove, cli_service_check, cli_service_sync;
+cli_function cli_service_list, cli_service_restart, cli_set, cli_unset;
 cli_function cli_postgres_create, cli_postgres_promote, cli_postgres_set, cli_postgres_reset;
 /* Table formats of `postgres list` and `node list`, passed to cli_list_objects(). */
 extern const struct render_kind cli_databases, cli_nodes;

@@ -219,6 +219,7 @@ static enum cli_exit execute_command_line(struct cli *cli, const struct cli_args
 	    !dry_run_enter())
 		cli_fail_exit(cli, CLI_FAILED, "OutOfMemory", "out of memory");
 	announce_command(command, &args);
+	cli_resolve_names(cli, command, &args);
 	if (may_move_groups(&args))
 		ssh_session_prepare_for_loss(cli);
 	return command->run(cli, &args);

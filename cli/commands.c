@@ -362,6 +362,15 @@ static const struct cli_option apply_options[] = {
 	{0},
 };
 
+static const struct cli_option set_options[] = {
+	{"dry-run", 0, NULL, "show the effect without changing anything"},
+	{"no-move", 0, NULL, "leave a group on a node that the new rules forbid"},
+	{"force", 0, NULL,
+	 "keep the change even if a check fails or a service does not run with it"},
+	YES_OPTION,
+	{0},
+};
+
 static const struct cli_option export_options[] = {
 	{"yes", 'y', NULL, "overwrite the file if it exists"},
 	{0},
@@ -527,6 +536,26 @@ const struct cli_command cli_commands[] = {
 	{"availability", "[GROUP]", 0, 1, "show how long each service was down, and why",
 	 "Also says what Holdfast cannot know. With a group or service, lists its interruptions.",
 	 availability_options, cli_show_availability, NULL},
+	{"set", "OBJECT [KEY=VALUE...]", 1, CLI_ARGS_MAX, "change settings, or list them",
+	 "OBJECT is a service, group, resource, monitor, node or exclusion, or 'cluster'. Without "
+	 "KEY=VALUE, lists its keys. The command shows the effect first, keeps the comments in the "
+	 "file, and changes all nodes or none. Examples for a service:\n"
+	 "address=10.0.0.101/24\n"
+	 "check=http://10.0.0.101/health interval=10s\n"
+	 "restarts=3 failover_delay=2s\n"
+	 "nodes=n2,n1 failback=auto\n"
+	 "ban=n1\n"
+	 "together=SERVICE\n"
+	 "apart=SERVICE",
+	 set_options, cli_set, NULL},
+	{"unset", "OBJECT KEY...", 2, CLI_ARGS_MAX, "return settings to their defaults",
+	 "This is the opposite of 'holdfast set'.", set_options, cli_unset, NULL},
+	{"service list", "[SERVICE]", 0, 1, "list the services and how they are protected",
+	 "Every command that takes a group or a resource also accepts the name of a service.", NULL,
+	 cli_service_list, NULL},
+	{"service restart", "SERVICE", 1, 1, "stop a service and start it again",
+	 "Other services of its group restart only if they depend on it.", restart_options,
+	 cli_service_restart, NULL},
 	{"service add", "UNIT...", 1, 9, "make a systemd service highly available",
 	 "Disables the units on every node, adds them to the running cluster as one group, and "
 	 "waits until the service answers. One running instance is adopted, and the others are "

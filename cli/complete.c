@@ -4,6 +4,7 @@
  * `holdfast __complete WORD...`, so they never need to change with the commands.
  */
 #include "cli/call.h"
+#include "cli/commands/config.h"
 #include "cli/text.h"
 #include "include/status.h"
 
@@ -44,6 +45,17 @@ static void offer_commands(struct cli *cli, const char *prefix, const char *firs
 		snprintf(word, sizeof word, "%.*s", (int)n, c->name);
 		offer(cli, prefix, word, c->name[n] ? NULL : c->summary);
 	}
+}
+
+/* A service may have the name of its group. */
+static void offer_services(struct cli *cli, const char *prefix, const char *except)
+{
+	struct cli quiet = cli_copy_quiet(cli);
+	const json_t *status = call_get_status_with_services(&quiet, QUERY_TIMEOUT_US), *service;
+
+	field_each (service, status, "services")
+		if (!field_find_by_name(status, except, field_get_string(service, "name")))
+			offer(cli, prefix, field_get_string(service, "name"), NULL);
 }
 
 static void offer_objects(struct cli *cli, const char *prefix, const char *list)
@@ -96,28 +108,57 @@ static void offer_values(struct cli *cli, const char *prefix, const char *placeh
 			offer_objects(cli, prefix, kinds[i][1]);
 		else if (strcmp(word, kinds[i][0]) == 0)
 			fputs(":files\n", cli->out);
+	if (strcmp(word, "SERVICE") == 0)
+		offer_services(cli, prefix, "");
+	if (strcmp(word, "GROUP") == 0 || strcmp(word, "OBJECT") == 0)
+		offer_services(cli, prefix, "groups");
 	for (bool choices = strchr(word, '|'); choices && rest;)
 		offer(cli, prefix, strsep(&rest, "|"), NULL);
 }
 
-/*
- * Skips the first placeholder in `arguments` and returns the rest. A placeholder that ends in "..."
- * can repeat, so it is not skipped.
- */
-static const char *skip_placeholder(const char *arguments)
+/* Offers the keys of `object`, or the values of `key` if that is not NULL. */
+static void offer_keys(struct cli *cli, const char *prefix, const char *object, const char *key,
+		       bool with_values)
 {
-	const char *space = strchr(arguments, ' ');
+	struct cli quiet = cli_copy_quiet(cli);
+	const json_t *reply = config_describe_keys(&quiet, object), *entry, *choice;
+	char word[2 * WORD_SIZE];
 
-	if (space)
-		return space + 1;
-	return strstr(arguments, "...") ? arguments : "";
+	field_each (entry, reply, "keys") {
+		const char *name = field_get_string(entry, "key");
+
+		/* The shells other than Bash pass "KEY=" as part of the prefix. */
+		if (!key && !strchr(prefix, '=')) {
+			snprintf(word, sizeof word, "%s%s", name, with_values ? "=" : "");
+			offer(cli, prefix, word, field_get_string(entry, "expects"));
+			continue;
+		}
+		field_each (choice, entry, "choices") {
+			snprintf(word, sizeof word, "%s%s%s", key ? "" : name, key ? "" : "=",
+				 json_string_value(choice));
+			if (!key || strcmp(key, name) == 0)
+				offer(cli, prefix, word, NULL);
+		}
+	}
+}
+
+/* `last` points to the word to complete, which follows at least the command and the object. */
+static void offer_assignment(struct cli *cli, const char *object, char *const *last,
+			     bool with_values)
+{
+	if (strcmp(*last, "=") == 0)
+		offer_keys(cli, "", object, last[-1], true);
+	else if (strcmp(last[-1], "=") == 0)
+		offer_keys(cli, *last, object, last[-2], true);
+	else
+		offer_keys(cli, *last, object, NULL, with_values);
 }
 
 enum cli_exit cli_complete(struct cli *cli, char *const *words)
 {
 	const struct cli_command *command = NULL;
 	const struct cli_option *pending = NULL; /* The option whose value is the next word. */
-	const char *first = NULL, *arguments = "";
+	const char *first = NULL, *arguments = "", *object = NULL;
 
 	if (!*words)
 		return CLI_USAGE;
@@ -138,7 +179,8 @@ enum cli_exit cli_complete(struct cli *cli, char *const *words)
 
 			pending = o && o->argument && *o->argument != '=' && !attached ? o : NULL;
 		} else if (command) {
-			arguments = skip_placeholder(arguments);
+			arguments = cli_skip_placeholder(arguments);
+			object = object ?: word;
 		} else {
 			command = first ? cli_find_command(first, word)
 					: cli_find_command(word, NULL);
@@ -151,8 +193,12 @@ enum cli_exit cli_complete(struct cli *cli, char *const *words)
 	} else if (**words == '-') {
 		offer_options(cli, *words, command ? command->options : NULL);
 		offer_options(cli, *words, cli_common_options);
+	} else if (object && strstr(arguments, "KEY")) {
+		offer_assignment(cli, object, words, strchr(arguments, '='));
 	} else if (command) {
 		offer_values(cli, *words, arguments);
+		if (strstr(arguments, "KEY"))
+			offer(cli, *words, "cluster", NULL);
 	} else {
 		offer_commands(cli, *words, first);
 	}

@@ -64,6 +64,15 @@ const struct cli_option *cli_find_option(const struct cli_option *options, const
 	return NULL;
 }
 
+const char *cli_skip_placeholder(const char *arguments)
+{
+	const char *space = strchr(arguments, ' ');
+
+	if (space)
+		return space + 1;
+	return strstr(arguments, "...") ? arguments : "";
+}
+
 /* ---- Help output ---- */
 
 /*
@@ -74,11 +83,11 @@ static const struct {
 	const char *title, *entries[16];
 } sections[] = {
 	{"Everyday commands",
-	 {"status", "events", "explain", "availability", "group move", "group restart",
-	  "node standby", "node unstandby", "maintenance on", "maintenance off", "config edit"}},
+	 {"status", "service list", "set", "unset", "events", "explain", "availability",
+	  "group move", "node standby"}},
 	{"Services and nodes",
-	 {"service", "group", "resource", "monitor", "node", "cluster", "fence", "may reboot",
-	  "timeouts", "script run"}},
+	 {"service", "group", "resource", "monitor", "node", "maintenance", "cluster", "fence",
+	  "may reboot", "timeouts", "script run"}},
 	{"Data and sites", {"volume", "postgres", "site"}},
 	{"Setup and configuration",
 	 {"setup", "join", "config", "disk", "keygen", "backup", "restore"}},
@@ -212,9 +221,12 @@ static const struct {
 	{"maintenance|maintenance-mode|unmanage|freeze|pause|suspend",
 	 "to leave services running without recovery: holdfast maintenance on [--node NODE | "
 	 "--group GROUP]"},
-	{"move|migrate|relocate|failover|failback|switchover|takeover|ban|promote|demote",
-	 "resources move with their group: holdfast group move GROUP [NODE]"},
-	{"clear|unmove|unmigrate|unban",
+	{"ban|unban",
+	 "to ban a service from a node: holdfast set SERVICE ban=NODE. To end the ban: "
+	 "holdfast unset SERVICE ban"},
+	{"move|migrate|relocate|failover|failback|switchover|takeover|promote|demote",
+	 "services and resources move with their group: holdfast group move NAME [NODE]"},
+	{"clear|unmove|unmigrate",
 	 "moving a group creates no constraint, so there is nothing to clear. To move a group "
 	 "back: holdfast group move GROUP NODE"},
 	{"cleanup|refresh|reprobe|failcount",
@@ -223,11 +235,11 @@ static const struct {
 	{"node restart|cluster restart",
 	 "to restart the daemon: systemctl restart holdfast. To reboot: holdfast node reboot NODE"},
 	{"enable|start",
-	 "to start a service: holdfast group start GROUP, or holdfast resource start RESOURCE"},
+	 "to start a service: holdfast group start NAME, or holdfast resource start RESOURCE"},
 	{"disable|stop",
-	 "to stop a service: holdfast group stop GROUP, or holdfast resource stop RESOURCE"},
+	 "to stop a service: holdfast group stop NAME, or holdfast resource stop RESOURCE"},
 	{"restart",
-	 "to restart a service: holdfast group restart GROUP, or holdfast resource restart "
+	 "to restart a service: holdfast service restart SERVICE, or holdfast resource restart "
 	 "RESOURCE"},
 	{"cluster setup|cluster create|cluster init|init|auth",
 	 "to create a cluster: holdfast setup"},
@@ -236,11 +248,12 @@ static const struct {
 	{"reload|sync|cib-push|commit",
 	 "to apply a configuration on all nodes: holdfast config apply FILE"},
 	{"cib|dump|resource config", "to print the configuration: holdfast config show"},
-	{"configure|edit|constraint|colocation|location|order|property|priority|preempt|"
-	 "nopreempt|track_script|"
-	 "resource create|resource update|resource delete|group create|group add|group delete",
-	 "resources, constraints and priorities are part of the configuration: holdfast config "
-	 "edit"},
+	{"set|get|update|modify|change|param|meta|constraint|colocation|location|order|property|"
+	 "priority|prefer|preempt|nopreempt|track_script",
+	 "to change a setting or a constraint: holdfast set OBJECT KEY=VALUE. To list the keys: "
+	 "holdfast set OBJECT"},
+	{"configure|edit|resource create|resource delete|group create|group add|group delete",
+	 "to add a service: holdfast service add UNIT. For other resources: holdfast config edit"},
 	{"log|logs|history|journal", "to see what happened: holdfast events, or holdfast explain"},
 	{"vip|vips|ip|address|vrrp|master|primary",
 	 "to see which node has a floating IP (VIP): holdfast status [ADDRESS]"},
@@ -334,9 +347,10 @@ void cli_fail_unknown_command(struct cli *cli, const char *first, const char *se
 	 * would give an unrelated hint.
 	 */
 	advice = find_advice(
-		text, noun && is_in_word_list("group|resource|node|cluster|config", cli->command)
-			      ? second
-			      : text);
+		text,
+		noun && is_in_word_list("service|group|resource|node|cluster|config", cli->command)
+			? second
+			: text);
 	if (advice)
 		cli_usage_error(cli, "unknown command '%s'; %s", text, advice);
 	for (const struct cli_command *k = cli_commands; k->name; k++)

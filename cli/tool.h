@@ -37,6 +37,8 @@ cli_function cli_run_setup_tool, cli_config_ticket, cli_run_archive_tool, cli_no
  * `fault` is an option of `holdfast simulate`, such as "down", and `value` is its argument.
  */
 json_t *tool_simulate_fault(struct cli *cli, const char *fault, const char *value);
+/* Likewise predicts what the cluster does by itself once `text` is its configuration. */
+json_t *tool_simulate_config(struct cli *cli, const char *text);
 
 /* Returns the file name in a static buffer, prefixed with "./" if it would look like an option. */
 char *tool_escape_file_arg(struct cli *cli, const char *name);

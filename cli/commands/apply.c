@@ -10,6 +10,7 @@
 #include "cli/tool.h"
 #include "include/status.h"
 #include "include/config_client.h"
+#include "lib/util/conftext.h"
 #include "lib/util/file.h"
 #include "lib/util/hostname.h"
 #include "lib/util/utf8.h"
@@ -85,7 +86,7 @@ static void print_validation_problems(const struct cli *cli, const struct transa
 }
 
 static void print_apply_plan(const struct cli *cli, const struct transaction *t,
-			     const json_t *differences)
+			     const json_t *differences, const json_t *effects)
 {
 	bool differs = json_array_size(differences) > 0;
 	FILE *out = cli->out;
@@ -110,6 +111,8 @@ static void print_apply_plan(const struct cli *cli, const struct transaction *t,
 		text_put_joined(out, t->restart, "; ");
 		fputc('\n', out);
 	}
+	for (size_t i = 0; i < json_array_size(effects); i++)
+		text_printf(out, "%s\n", json_string_value(json_array_get(effects, i)));
 	for (size_t i = 0; i < t->n; i++)
 		if (!t->nodes[i].client && !json_array_size(t->restart))
 			text_printf(out,
@@ -136,6 +139,7 @@ static enum cli_exit confirm_apply_plan(struct cli *cli, const struct transactio
 
 /* ---- Interruption ---- */
 
+static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
 static volatile sig_atomic_t *interrupted;
 
 static void on_interrupt_signal(int)
@@ -150,7 +154,6 @@ static void on_interrupt_signal(int)
  */
 static void install_interrupt_handler(struct transaction *t)
 {
-	static const int signals[] = {SIGINT, SIGTERM, SIGHUP};
 	const struct sigaction once = {.sa_handler = on_interrupt_signal,
 				       .sa_flags = (int)SA_RESETHAND};
 	struct sigaction old;
@@ -160,6 +163,15 @@ static void install_interrupt_handler(struct transaction *t)
 	for (size_t i = 0; i < sizeof signals / sizeof *signals; i++)
 		if (sigaction(signals[i], NULL, &old) == 0 && old.sa_handler != SIG_IGN)
 			(void)sigaction(signals[i], &once, NULL);
+}
+
+static void remove_interrupt_handler(void)
+{
+	struct sigaction old;
+
+	for (size_t i = 0; i < sizeof signals / sizeof *signals; i++)
+		if (sigaction(signals[i], NULL, &old) == 0 && old.sa_handler == on_interrupt_signal)
+			(void)signal(signals[i], SIG_DFL);
 }
 
 /* ---- Result ---- */
@@ -205,24 +217,17 @@ static const char *describe_node_apply_result(const struct transaction *t,
 	return field_equals(node->state, "hash", t->hash) ? "applied" : "behind";
 }
 
-static enum cli_exit print_apply_result(struct cli *cli, const struct transaction *t,
-					json_t *differences, const char *message)
+static json_t *describe_apply_result(const struct transaction *t, json_t *differences)
 {
-	json_t *servers;
+	json_t *servers = json_array();
 
-	if (!cli->json) {
-		fputs(message, cli->out);
-		return CLI_OK;
-	}
-	servers = json_array();
 	for (size_t i = 0; i < t->n; i++)
 		(void)json_array_append_new(
 			servers, json_pack("{s:s, s:s}", "name", t->nodes[i].name, "result",
 					   describe_node_apply_result(t, &t->nodes[i])));
-	return cli_print_json(cli, json_pack("{s:s, s:b, s:o, s:O, s:O, s:O, s:O}", "hash", t->hash,
-					     "applied", t->commit_sent, "nodes", servers,
-					     "differences", differences, "affected", t->affected,
-					     "restart", t->restart, "problems", t->problems));
+	return json_pack("{s:s, s:b, s:o, s:O, s:O, s:O, s:O}", "hash", t->hash, "applied",
+			 t->commit_sent, "nodes", servers, "differences", differences, "affected",
+			 t->affected, "restart", t->restart, "problems", t->problems);
 }
 
 /*
@@ -241,34 +246,166 @@ static json_t *diff_against_active_config(const struct cli *cli, const struct tr
 	return lines ? lines : json_array();
 }
 
-static enum cli_exit run_apply_transaction(struct cli *cli, struct transaction *t,
-					   const struct cli_args *args)
+/* ---- The transaction ---- */
+
+struct apply_job {
+	struct transaction t;
+	const struct cli_args *args;
+	const char *file;		/* for messages */
+	const struct config_edit *edit; /* NULL for a file of the administrator */
+	json_t *differences;
+};
+
+/* The nodes are reserved by now, so no other change can slip in after this check. */
+static bool is_edit_outdated(const struct cli *cli, const struct config_edit *edit)
 {
-	_cleanup_json_ json_t *differences = NULL;
-	int r = cli_has_option(args, "dry-run") ? config_txn_check(t) : config_txn_prepare(t);
+	struct cli quiet = cli_copy_quiet(cli);
+	_cleanup_free_ char *active = config_fetch_text(&quiet);
+
+	return !active || !conftext_admin_parts_equal(active, edit->base);
+}
+
+static bool has_problem(const json_t *problems, const json_t *problem)
+{
+	for (size_t i = 0; i < json_array_size(problems); i++)
+		if (field_equals(json_array_get(problems, i), "text",
+				 field_get_string(problem, "text")))
+			return true;
+	return false;
+}
+
+/* Keeps only the warnings that the edit causes. An edit may well revert the previous one. */
+static void drop_old_warnings(const struct cli *cli, struct apply_job *job)
+{
+	static struct transaction old;
+	struct cli quiet = cli_copy_quiet(cli);
+	json_t *problems = job->t.problems;
+
+	if (json_array_size(problems) == 0)
+		return;
+	old = (struct transaction){.socket = cli->socket,
+				   .host = cli->host,
+				   .text = job->edit->base,
+				   .status = call_get_status(&quiet)};
+	if (config_txn_check(&old) < 0)
+		(void)json_array_clear(old.problems);
+	for (size_t i = json_array_size(problems); i-- > 0;) {
+		const json_t *problem = json_array_get(problems, i);
+
+		if (field_get_bool(problem, "warning") &&
+		    (has_problem(old.problems, problem) ||
+		     strstr(field_get_string(problem, "text"), CONFIG_WARNING_REVERTS)))
+			(void)json_array_remove(problems, i);
+	}
+	config_txn_cleanup(&old);
+}
+
+/* Returns CLI_OK unless the edit must not be applied. */
+static enum cli_exit check_edit(struct cli *cli, const struct apply_job *job)
+{
+	if (is_edit_outdated(cli, job->edit))
+		return cli_report_error(cli, CLI_FAILED, "Conflict",
+					"nothing was changed, because another command has changed "
+					"the configuration meanwhile. Repeat this command");
+	for (size_t i = 0; i < json_array_size(job->t.problems); i++)
+		if (!job->edit->force && !job->edit->is_confirmed &&
+		    strstr(field_get_string(json_array_get(job->t.problems, i), "text"),
+			   CONFIG_WARNING_UNUSABLE_ADDRESS))
+			return cli_report_error(
+				cli, CLI_FAILED, "CheckFailed",
+				"nothing was changed, because a node cannot use the "
+				"address. To set it anyway, add --force");
+	return CLI_OK;
+}
+
+/* An edit says what to change, so a script must confirm only an interruption or a warning. */
+static enum cli_exit confirm_edit(struct cli *cli, const struct apply_job *job)
+{
+	bool interrupts = json_array_size(job->t.running) || json_array_size(job->t.fips) ||
+			  json_array_size(job->edit->effects);
+
+	if (job->edit->is_confirmed ||
+	    (!interrupts && !json_array_size(job->t.problems) && !cli->interactive))
+		return CLI_OK;
+	return confirm_unless_yes(cli, job->args, "Apply the change");
+}
+
+static enum cli_exit report_success(const struct cli *cli, const char *message)
+{
+	if (!cli->json)
+		fputs(message, cli->out);
+	return CLI_OK;
+}
+
+static enum cli_exit run_apply_transaction(struct cli *cli, struct apply_job *job)
+{
+	struct transaction *t = &job->t;
+	bool dry_run = cli_has_option(job->args, "dry-run");
+	int r = dry_run ? config_txn_check(t) : config_txn_prepare(t);
 	enum cli_exit code;
 
-	print_validation_problems(cli, t, args->arg[0]);
+	if (job->edit)
+		drop_old_warnings(cli, job);
+	print_validation_problems(cli, t, job->file);
 	if (r < 0)
-		return report_apply_failure(cli, t, r, args->arg[0]);
-	differences = diff_against_active_config(cli, t);
+		return report_apply_failure(cli, t, r, job->file);
+	code = job->edit ? check_edit(cli, job) : CLI_OK;
+	if (code != CLI_OK)
+		return code;
+	job->differences = diff_against_active_config(cli, t);
 	if (config_txn_is_noop(t))
-		return print_apply_result(
-			cli, t, differences,
-			"nothing to change: all nodes use this configuration already\n");
-	print_apply_plan(cli, t, differences);
-	if (cli_has_option(args, "dry-run"))
-		return print_apply_result(cli, t, differences, "");
+		return report_success(
+			cli, "nothing to change: all nodes use this configuration already\n");
+	print_apply_plan(cli, t, job->differences, job->edit ? job->edit->effects : NULL);
+	if (dry_run)
+		return CLI_OK;
 	r = config_txn_check_restart(t);
 	if (r < 0)
-		return report_apply_failure(cli, t, r, args->arg[0]);
-	code = confirm_apply_plan(cli, t, args);
+		return report_apply_failure(cli, t, r, job->file);
+	code = job->edit ? confirm_edit(cli, job) : confirm_apply_plan(cli, t, job->args);
 	if (code != CLI_OK)
 		return code;
 	install_interrupt_handler(t);
 	r = config_txn_commit(t);
-	return r < 0 ? report_apply_failure(cli, t, r, args->arg[0])
-		     : print_apply_result(cli, t, differences, "applied on all nodes\n");
+	return r < 0 ? report_apply_failure(cli, t, r, job->file)
+		     : report_success(cli, "applied on all nodes\n");
+}
+
+/* `job` must be static, because the signal handler refers to it. */
+static enum cli_exit run_apply_job(const struct cli *caller, struct apply_job *job,
+				   json_t **ret_result)
+{
+	/* An error must not end the process before the transaction is cleaned up. */
+	struct cli cli = cli_copy_nonfatal(caller);
+	enum cli_exit code;
+
+	job->t.socket = cli.socket;
+	job->t.host = cli.host;
+	code = run_apply_transaction(&cli, job);
+	if (code == CLI_OK)
+		*ret_result = describe_apply_result(&job->t, job->differences);
+	json_decref(job->differences);
+	config_txn_cleanup(&job->t);
+	return code;
+}
+
+enum cli_exit config_apply_edit(struct cli *cli, const struct cli_args *args,
+				const struct config_edit *edit, json_t **ret_result)
+{
+	static struct apply_job job;
+	enum cli_exit code;
+
+	job = (struct apply_job){.t = {.text = edit->text, .status = call_get_status(cli)},
+				 .args = args,
+				 .file = "holdfast.conf",
+				 .edit = edit};
+	code = run_apply_job(cli, &job, ret_result);
+	if (job.t.interrupted && code == CLI_OK)
+		return cli_report_error(cli, CLI_FAILED, "Interrupted",
+					"interrupted after the change was applied. Check: holdfast "
+					"status");
+	remove_interrupt_handler();
+	return code;
 }
 
 static _Noreturn void exec_offline_config_install(struct cli *cli, const struct cli_args *args)
@@ -281,22 +418,20 @@ static _Noreturn void exec_offline_config_install(struct cli *cli, const struct 
 
 enum cli_exit cli_config_apply(struct cli *cli, const struct cli_args *args)
 {
-	static struct transaction t; /* Static because the signal handler refers to it. */
+	static struct apply_job job;
+	json_t *result = NULL;
 	enum cli_exit code;
 
 	if (cli_has_option(args, "offline"))
 		exec_offline_config_install(cli, args);
 	if (cli_has_option(args, "config"))
 		cli_usage_error(cli, "--config requires --offline");
-	t = (struct transaction){.socket = cli->socket,
-				 .text = read_config_file(cli, args->arg[0]),
-				 .leave_running = cli_has_option(args, "leave-running")};
+	job = (struct apply_job){.t = {.text = read_config_file(cli, args->arg[0]),
+				       .leave_running = cli_has_option(args, "leave-running")},
+				 .args = args,
+				 .file = args->arg[0]};
 	call_redirect_to_member(cli, cli->err);
-	t.host = cli->host;
-	t.status = call_get_status(cli);
-	/* Keep errors from exiting the process before the transaction is cleaned up. */
-	cli->keep_going = true;
-	code = run_apply_transaction(cli, &t, args);
-	config_txn_cleanup(&t);
-	return code;
+	job.t.status = call_get_status(cli);
+	code = run_apply_job(cli, &job, &result);
+	return code == CLI_OK && cli->json ? cli_print_json(cli, result) : code;
 }

@@ -69,6 +69,20 @@ static void print_condition(const struct render *render, const char *text)
 	text_printf_color(render->out, render->color, color, "%s", text);
 }
 
+/* Prints an interruption such as "2027-01-05 13:18:53 crash, 1.2 s". */
+static void print_interruption(const struct render *render, const json_t *interruption)
+{
+	if (!json_is_object(interruption)) {
+		fputc('-', render->out);
+		return;
+	}
+	text_printf(render->out, "%s %s, %s%s",
+		    text_timestamp(field_get_int(interruption, "started_wall_us")),
+		    field_get_string(interruption, "kind"),
+		    text_duration(field_get_int(interruption, "length_us")),
+		    field_get_bool(interruption, "ongoing") ? " so far" : "");
+}
+
 /* Prints one table cell, or the column heading if `row` is NULL. */
 static void print_cell(const struct render *render, const struct status_field *column,
 		       const json_t *row)
@@ -84,6 +98,8 @@ static void print_cell(const struct render *render, const struct status_field *c
 		fputs(field_get_bool(row, "standby") ? "standby" : "maintenance", render->out);
 	else if (strcmp(column->name, "condition") == 0)
 		print_condition(render, field_get_string(row, "condition"));
+	else if (strcmp(column->name, "last_interruption") == 0)
+		print_interruption(render, json_object_get(row, "last_interruption"));
 	else if (strcmp(column->name, "pair") == 0)
 		print_site_replication(render, row);
 	else

@@ -101,6 +101,8 @@ void render_field_value(const struct render *render, const struct status_field *
 	case STATUS_JSON:
 		if (json_is_object(value))
 			text_put_escaped(out, field_get_string(value, "text"));
+		if (json_is_array(value) && json_array_size(value) == 0 && field->none)
+			fputs(field->none, out);
 		text_put_joined(out, value, between);
 		break;
 	case STATUS_TEXT:

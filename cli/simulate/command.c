@@ -401,6 +401,9 @@ int simulate_main(int argc, char **argv)
 	state = read_state_from_stdin();
 	p.live = load_config(NULL, state);
 	p.config = path ? load_config(path, state) : p.live;
+	/* `holdfast set` passes its result in "changed", which has the same form as the state. */
+	if (json_object_get(state, "changed"))
+		p.config = load_config(NULL, json_object_get(state, "changed"));
 	p.seed = check_alloc(calloc(1, sizeof *p.seed));
 	errmsg = simulate_load_state(p.live, state, p.seed);
 	if (errmsg)

@@ -102,6 +102,44 @@ def test_placement(pair):
     assert time.monotonic() - booted > 15, 'the failback has not waited for failback_delay'
 
 
+def test_twelve_tasks(use_cluster):
+    c = use_cluster(StockMachines(3)).up().create_cluster(WITNESSED.partition('groups = ')[0])
+    c.apt_install('nginx memcached', ['n1', 'n2'])
+
+    def owner(group='nginx'):
+        return c.wait_group('n1', group)['current']
+
+    def instance():
+        return owner(), c.run(owner(), 'systemctl show -P InvocationID nginx')
+
+    with Guide(c, 'tasks.md') as guide:
+        guide.through('1. See the services')
+        before = instance()
+        guide.through('2. Restart a service')
+        assert instance() != before
+        guide.through('3. Change its address')
+        c.wait_for('client', f'{CURL} http://10.0.0.110/')
+        before = instance()
+        guide.through('6. Sit out a short pause of its node')
+        assert instance() == before
+        keys = ' '.join(c.run('n1', 'holdfast set nginx').split())
+        assert all(text in keys for text in ('debian.html', 'interval 10s', 'failover_delay 2s'))
+        for _ in range(3):
+            c.run(before[0], 'systemctl kill -s KILL nginx')
+            c.wait('a restart', lambda: instance()[1].strip() not in ('', before[1].strip()))
+            assert owner() == before[0]
+            before = instance()
+        guide.through('7. Prefer a node')
+        assert owner() == 'n2'
+        guide.through('8. Ban it from a node')
+        assert owner() == 'n1'
+        guide.through('10. Keep two services apart, or together')
+        assert owner('memcached') != owner()
+        c.wait_healthy()
+        assert guide.through('11. Report the downtime').count(' crash ') == 3
+    assert 'memcached' not in c.run('n1', 'holdfast service list')
+
+
 def test_health_checks(pair):
     with Guide(pair, 'health-checks.md'):
         pass

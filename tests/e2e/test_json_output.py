@@ -13,6 +13,9 @@ pytestmark = pytest.mark.root
 COMMANDS = '''version
 status
 availability
+service list
+set web
+set web comment=x
 group list
 group is-active web
 resource list

@@ -440,3 +440,15 @@ int main(void)
 {
 	return tests_run(cli_group_setup, cli_group_teardown);
 }
+
+/* A new command must make room for itself. */
+TEST(overview_is_no_longer_than_75_lines)
+{
+	struct result help = run_cli("--help");
+	unsigned int lines = 0;
+
+	for (const char *at = help.out; *at; at++)
+		lines += *at == '\n';
+	assert_in_range(lines, 1, 75);
+	result_free(&help);
+}
