@@ -13,6 +13,7 @@ import admin_health  # noqa: F401 (registers its actions)
 import admin_changes  # noqa: F401 (registers its actions)
 import admin_disturbances  # noqa: F401 (registers its actions)
 import admin_failures  # noqa: F401 (registers its actions)
+import admin_rules  # noqa: F401 (registers its actions)
 import admin_voters  # noqa: F401 (registers its actions)
 import lib
 from admin_alerts import Alerts

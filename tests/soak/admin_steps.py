@@ -25,13 +25,14 @@ HANG_STOP = '/run/hang-stop'  # see tests/e2e/writer.c
 EXCLUDED_COMMANDS = {
     'changes nothing in the cluster': (
         'status, events, explain, availability, group list, resource list, monitor list, '
-        'node list, '
+        'node list, service list, '
         'fence status, fence history, timeouts show, config show, config check, config export, '
         'config diff, backup, report, simulate, import, observe, version, help, group is-active'
     ),
     'needs DRBD, which containers lack; see make soak T=volume and make soak T=commands': 'volume',
     'needs a service that escapes; see tests/e2e/test_leaks.py': 'group clear-leak',
     'needs files that differ; see tests/e2e/test_standby.py': 'service check, service sync',
+    'is group restart or resource restart; see tests/e2e/test_settings.py': 'service restart',
     'needs a database; see make soak T=postgres': 'postgres',
     'needs a witness without `join`; see tests/e2e/test_witness.py': 'config ticket',
     'needs a second cluster; see tests/e2e/test_site_failover.py': 'site',
