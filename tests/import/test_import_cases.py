@@ -777,6 +777,11 @@ LEVEL = (
             '<op id="b" name="monitor" interval="40"/><op id="c" name="monitor" interval="20"/>',
             ('20s', None),
         ),
+        (
+            '<op id="a" name="monitor" interval="5"><instance_attributes id="i"><nvpair id="l" '
+            'name="OCF_CHECK_LEVEL" value="0"/></instance_attributes></op>',
+            ('5s', None),
+        ),
     ],
 )
 def test_pacemaker_monitor_operations(operations, expected):
@@ -784,3 +789,26 @@ def test_pacemaker_monitor_operations(operations, expected):
     text = cib(dummy('r1', f'<operations>{operations}</operations>'))
     (resource,) = convert([('cib.xml', text.encode())])['groups'][0]['resources']
     assert (resource.get('check_interval'), resource.get('check_timeout')) == expected
+
+
+def test_resource_without_a_monitor_is_reported():
+    for operations, expected in ('', True), ('<op id="a" name="monitor" interval="5"/>', False):
+        text = cib(dummy('r1', f'<operations>{operations}</operations>'))
+        report = ImportReport()
+        files = [('cib.xml', text.encode())]
+        command.select_converter(files, report, False, f'{BIN}/holdfast-tool').convert()
+        assert ('does not monitor' in str(vars(report))) == expected
+
+
+@pytest.mark.parametrize(
+    'defaults, own, expected',
+    [('', '', None), ('vrrp_garp_master_refresh 30', '', '30s')]
+    + [('vrrp_garp_master_refresh 30', 'garp_master_refresh 10', '10s')],
+)
+def test_keepalived_refresh_interval(defaults, own, expected):
+    text = (
+        f'global_defs {{\n{defaults}\n}}\nvrrp_instance a {{\ninterface eth0\n{own}\n'
+        'virtual_router_id 1\nvirtual_ipaddress {\n10.0.0.9/24\n}\n}\n'
+    ).encode()
+    (fip,) = convert([('a.conf', text), ('b.conf', text)])['groups'][0]['resources']
+    assert fip.get('refresh') == expected

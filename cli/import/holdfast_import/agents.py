@@ -426,22 +426,45 @@ def convert_operation_timeouts(made, operations, default, fenced, note):
         made['on_stop_failure'] = 'reboot'
 
 
+def has_own_parameters(operation):
+    """Check level 0 is what a monitor without parameters has."""
+    return any(
+        block.all('rule')
+        or block.get('id-ref')
+        or any(
+            (pair.get('name'), pair.get('value')) != ('OCF_CHECK_LEVEL', '0')
+            for pair in block.all('nvpair')
+        )
+        for block in operation.all('instance_attributes')
+    )
+
+
+def is_recurring_monitor(operation):
+    return (
+        operation.get('name') == 'monitor'
+        and parse_duration(operation.get('interval'))
+        and operation.get('role', 'Started') != 'Stopped'
+        and operation.get('enabled', 'true').lower() in TRUE_VALUES
+    )
+
+
 def convert_monitor_operations(made, operations, default_timeout):
     """Takes the interval and timeout of an ordinary OCF resource from its most frequent monitor
-    operation. An operation with parameters of its own, such as a check level, does not count."""
+    operation. An operation with parameters of its own, such as a deeper check, does not count."""
     recurring = [
         operation
         for operation in operations.values()
-        if operation.get('name') == 'monitor'
-        and parse_duration(operation.get('interval'))
+        if is_recurring_monitor(operation)
         and operation.get('role', 'Started') == 'Started'
-        and operation.get('enabled', 'true').lower() in TRUE_VALUES
-        and not operation.all('instance_attributes')
+        and not has_own_parameters(operation)
     ]
     if not recurring:
         return
     operation = min(recurring, key=lambda one: parse_duration(one.get('interval')))
     operation.used = True
+    for block in operation.all('instance_attributes'):
+        for node in block, *block.all('nvpair'):
+            node.used = True
     for key, seconds, high in (
         ('check_interval', parse_duration(operation.get('interval')), 86400),
         ('check_timeout', parse_duration(operation.get('timeout')) or default_timeout, 3600),

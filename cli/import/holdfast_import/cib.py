@@ -15,6 +15,7 @@ from .agents import (
     convert_monitor_operations,
     convert_operation_timeouts,
     convert_promotable_operations,
+    is_recurring_monitor,
     parse_duration,
 )
 from .constraints import Constraints, Clone, Unit
@@ -496,6 +497,12 @@ class Cib(Constraints):
             convert_promotable_operations(made, operations)
         elif made['type'] == 'ocf':
             convert_monitor_operations(made, operations, self.op_timeout)
+        if made['type'] == 'ocf' and not any(map(is_recurring_monitor, operations.values())):
+            self.report_to_check(
+                member,
+                'Pacemaker does not monitor this resource, but Holdfast runs the monitor action of '
+                'its agent, and recovers the resource if that fails',
+            )
         for operation in operations.values():
             if operation.get('name') == 'monitor' and not operation.used:
                 self.report_not_imported(operation, MONITOR_OP_REASONS[made['type']])

@@ -119,7 +119,7 @@ REASONS = {
         'state changes are no longer written to this FIFO. Use the "notify" program of the group',
     ),
     **dict.fromkeys(
-        ('garp_master_delay', 'garp_master_refresh', 'garp_master_repeat'),
+        ('garp_master_delay', 'garp_master_repeat'),
         'Holdfast sends gratuitous ARP for two minutes after a move, and then at the interval set '
         'by "refresh"',
     ),
@@ -622,11 +622,21 @@ class Keepalived:
             line = next(filter(None, lines[cause]), group.at)
             self.add_report_entry(line, ELECTION_DIFFERENCES[cause].format(example), False)
 
+    def read_refresh_interval(self, one):
+        """Returns the shortest interval at which a node repeats its announcements, or 0."""
+        intervals = []
+        for i, instance in one.items():
+            default = next(iter(self.global_setting(i, 'vrrp_garp_master_refresh')), None)
+            text = instance.line.value('garp_master_refresh', default)
+            intervals.append(parse_clamped_int(text, 0, 86400, 0))
+        return min(filter(None, intervals), default=0)
+
     def convert_virtual_addresses(self, one):
         """Returns the floating IP resources of an instance. Each virtual route or rule is attached
         to the first floating IP of the same address family."""
         made, best = [], next(iter(one.values()))
         count = len(best.addresses) + len(best.more)
+        refresh = self.read_refresh_interval(one)
         for address, prefix, interface, line in best.addresses + best.more:
             name = f'{best.name or "vrrp"}-ip{len(made) + 1 if count > 1 else ""}'
             fip = Settings(
@@ -648,6 +658,8 @@ class Keepalived:
                     'set "interface"',
                     False,
                 )
+            if refresh:
+                fip['refresh'] = format_config_duration(refresh)
             convert_virtual_mac(one.values(), fip, address, self.add_report_entry)
             made.append(fip)
         self.report_node_differences(
