@@ -288,7 +288,8 @@ static void route_federation_request(struct request *r)
 	} else if (row->role <= config->anonymous_role) {
 		r->route.right = PERMISSION_NONE;
 	} else if (config->https != (r->connection->scheme == SCHEME_HTTPS)) {
-		(void)failure_set(&r->failure, FAILURE_METHOD, "this port serves %s",
+		(void)failure_set(&r->failure, FAILURE_METHOD,
+				  "this request needs a login. Use %s://, or raise anonymous_role",
 				  config->https ? "https" : "http");
 	} else {
 		r->route.right = row->role == ROLE_INFO ? PERMISSION_READ : PERMISSION_OPERATE;

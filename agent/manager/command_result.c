@@ -144,11 +144,12 @@ static void fail_if_reboot_lock_held(const struct request_context *req, const st
 	for (uint8_t n = 0; c->value == VALUE_REBOOT_LOCK && n < config->n_nodes; n++) {
 		core_get_peer_info(req->core, n, req->now, &info);
 		if (n != c->target && !config->nodes[n].removed && info.has_reboot_lock)
-			fail_exit(reply_code_to_string(REPLY_BUSY),
-				  "%s must not be rebooted yet: node %s holds the reboot lock and "
-				  "has not returned. If that node is permanently down, release the "
-				  "lock with 'holdfast may reboot %s --release'",
-				  name, config->nodes[n].name, config->nodes[n].name);
+			fail_exit(
+				reply_code_to_string(REPLY_BUSY),
+				"%s must not be rebooted yet: node %s was stopped or is rebooting, "
+				"and has not returned. If that node is permanently down, release "
+				"its reboot lock with 'holdfast may reboot %s --release'",
+				name, config->nodes[n].name, config->nodes[n].name);
 	}
 }
 

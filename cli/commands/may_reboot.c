@@ -49,9 +49,9 @@ static void check_reboot_lock_free(struct reboot_check *check, const json_t *sta
 		if (strcmp(name, check->node) != 0 && field_get_bool(server, "reboot_lock"))
 			add_blocking_reason(
 				check,
-				"node %s holds the reboot lock and has not rejoined the cluster. "
-				"If it stays down, release the lock with: holdfast may reboot %s "
-				"--release",
+				"node %s was stopped or is rebooting, and has not rejoined the "
+				"cluster. Start it, or if it stays down, run: holdfast may reboot "
+				"%s --release",
 				name, name);
 	}
 }

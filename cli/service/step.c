@@ -155,11 +155,21 @@ json_t *service_run_command(struct cli *cli, const char *const words[], FILE *er
 	return cli->failure == CLI_OK && text ? json_loads(text, 0, NULL) : NULL;
 }
 
+/* Our text derives from the active one, so it is not outdated even if it reverts a change (C9). */
+static void print_relevant_messages(char *messages, FILE *out)
+{
+	const char *line;
+
+	while ((line = strsep(&messages, "\n")))
+		if (*line && !strstr(line, "warning: the file reverts changes"))
+			fprintf(out, "%s\n", line);
+}
+
 json_t *service_apply_text(struct cli *cli, const char *text, const char *option,
 			   enum apply_output output)
 {
 	_cleanup_close_ int fd = file_create_memfd("service", text, strlen(text));
-	FILE *err = output == PRINT_ALWAYS ? NULL : cli_capture_open();
+	FILE *err = cli_capture_open();
 	_cleanup_free_ char *messages = NULL;
 	json_t *result;
 	char path[32];
@@ -171,8 +181,8 @@ json_t *service_apply_text(struct cli *cli, const char *text, const char *option
 		cli, (const char *[]){"config", "apply", path, "--yes", option, NULL},
 		err ?: cli->err);
 	messages = err ? cli_capture_finish(err) : NULL;
-	if (!result && messages)
-		fputs(messages, cli->err);
+	if (!result || output == PRINT_ALWAYS)
+		print_relevant_messages(messages, cli->err);
 	return result;
 }
 

@@ -68,7 +68,7 @@ const char *group_block_description(enum group_block block)
 		[GROUP_BLOCK_HALTED] = "it was stopped by the final action of a failed recovery",
 		[GROUP_BLOCK_DATA] = "no available node is known to have up-to-date data",
 		[GROUP_BLOCK_SITE] = "this site is not the active site",
-		[GROUP_BLOCK_IN_USE] = "its disk is mounted on another node",
+		[GROUP_BLOCK_IN_USE] = "its disk is mounted outside the cluster",
 		[GROUP_BLOCK_CONFIG_CHANGE] = "its configuration is being changed",
 		[GROUP_BLOCK_OWNER_ABSENT] = "its node is absent, but may return and resume it",
 	};

@@ -105,10 +105,10 @@ def check_lock_release(c):
     c.power_off('n2')
     check_rejected(c, 'n1', 'may', 'reboot', code=1)
     output = c.cli('n1', 'may', 'reboot', check=False).stdout
-    check('node n2 holds the reboot lock and has not' in output, output)
+    check('node n2 was stopped or is rebooting, and has not' in output, output)
     c.cli('n3', 'may', 'reboot', 'n2', '--release')
     c.wait('nobody to have it', lambda: not lock_holders(c, 'n1'))
     output = c.cli('n1', 'may', 'reboot', check=False).stdout
     # The reboot is still denied, because it would leave only one node.
-    check('n2 holds the reboot lock' not in output and 'will stop' in output, output)
+    check('n2 was stopped or is' not in output and 'will stop' in output, output)
     return output.strip().replace('\n', ': ')

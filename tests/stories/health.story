@@ -535,7 +535,7 @@ story an unmet prerequisite on other nodes
 	it is AT_RISK with "writes from two nodes would corrupt it. To release it on that node: \
 		umount /mnt"
 	g0 is blocked by IN_USE
-	it is DOWN with "g0 is not started: its disk is mounted on another node"
+	it is DOWN with "g0 is not started: its disk is mounted outside the cluster"
 
 story an unmet prerequisite on the group's own node
 	five nodes; g0 meets NO_LINK on n0..n4; set g0.prereq_text[n0]="web-ip: no link on eth1"
