@@ -297,8 +297,11 @@ enum event_id {
 	EVENT_VOLUME_SPLIT = 722, /* Both replicas were written independently. */
 	EVENT_VOLUME_HEALED = 723,
 	EVENT_VOLUME_GROWN = 724,
-	EVENT_VOLUME_LINK = 725,	  /* Replication has moved to another link. */
-	EVENT_VOLUME_ROLLED_BACK = 726,	  /* The volume was restored from a snapshot. */
+	EVENT_VOLUME_LINK = 725,	/* Replication has moved to another link. */
+	EVENT_VOLUME_ROLLED_BACK = 726, /* The volume was restored from a snapshot. */
+	EVENT_FILL_LEVEL = 730,		/* A file system has enough free space (E36). */
+	EVENT_SPACE_LOW = 731,
+	EVENT_INODES_LOW = 732,
 	EVENT_VOLUME_HELPER_EXITED = 740, /* The volume helper has ended and is restarted. */
 	/* Events of background jobs, which continue after the client has disconnected. */
 	EVENT_JOB_STARTED = 750,

@@ -303,6 +303,14 @@ FIELD(resource, US, check_age_us, .label = "Last Found Running (ms ago)", .detai
       .rare = true,
       METRIC("resource_check_age_seconds",
              "Time since the last successful built-in check of a resource."))
+FIELD(resource, BYTES, size_bytes, .label = "File System Size", .detail = true, .rare = true,
+      METRIC("resource_size_bytes", "Used and available space of a resource's file system."))
+FIELD(resource, BYTES, available_bytes, .label = "Available Space", .detail = true, .rare = true,
+      METRIC("resource_available_bytes", "Available space of a resource's file system."))
+FIELD(resource, NUMBER, used_percent, .label = "Used Space (%)", .detail = true, .rare = true)
+FIELD(resource, US, full_in_us, .rare = true,
+      METRIC("resource_full_in_seconds",
+             "Time until a file system that is filling up quickly will be full."))
 FIELD(resource, FLAG, stopped)
 FIELD(resource, JSON, nodes)
 FIELD(resource, JSON, standby, .label = "Standby On", .rare = true)

@@ -38,6 +38,8 @@ static bool is_constantly_changing_field(const char *key)
 					   "responder_replies",
 					   "uptime_us",
 					   "check_age_us",
+					   "available_bytes",
+					   "full_in_us",
 					   "statistics",
 					   "counters",
 					   "pings",

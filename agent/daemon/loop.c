@@ -88,6 +88,8 @@ static void on_event_published(const struct event_record *record, void *userdata
 	observer_client_apply_event(&agent->prereqs.observer, &event);
 	network_apply_event(&agent->network, &event);
 	path_monitor_apply_event(&agent->prereqs.storage, &event);
+	fill_monitor_apply_event(&agent->prereqs.fill, &event);
+	fill_monitor_update(&agent->prereqs.fill, clock_boottime()); /* if the event calls for it */
 	status_shm_apply_event(&agent->api, &event, record);
 }
 

@@ -63,6 +63,7 @@ static int load_startup_config(struct agent *agent)
 	restart_check_init(&agent->prereqs.restart, &agent->ctx, agent->files,
 			   agent->options->config_path);
 	system_disk_init(&agent->prereqs.system_disk, &agent->ctx, agent->files);
+	agent->prereqs.fill = (struct fill_monitor){.ctx = &agent->ctx, .worker = agent->files};
 	agent->prereqs.scan.files = apply.files = agent->files;
 	return r < 0 ? r : config_txn_new(&apply, TAKE_PTR(text), &agent->config_txn);
 }
@@ -605,6 +606,7 @@ struct agent *agent_free(struct agent *agent)
 	agent->prereqs.bgp = bgp_client_free(agent->prereqs.bgp);
 	agent->qdisk = qdisk_client_free(agent->qdisk);
 	path_monitor_destroy(&agent->prereqs.storage);
+	fill_monitor_destroy(&agent->prereqs.fill);
 	agent->volumes = volumes_free(agent->volumes, agent->left);
 	agent->databases = databases_free(agent->databases);
 	if (agent->prereqs.standby_units.is_current)

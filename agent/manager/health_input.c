@@ -345,6 +345,43 @@ static bool is_moved_or_accepted(const struct config *config, uint16_t group, co
 	return false;
 }
 
+static const char *find_volume_of_disk(const struct config *config, const struct resource_config *r)
+{
+	for (size_t i = 0; i < r->n_deps; i++) {
+		const struct resource_config *below = &config->resources[r->deps[i]];
+
+		if (below->type == &resource_volume && below->volume < config->n_volumes)
+			return config->volumes[below->volume].name;
+	}
+	return NULL;
+}
+
+static void collect_filling_file_systems(const struct request_context *req)
+{
+	struct health_input *health = req->health;
+
+	health->n_filling = 0;
+	for (uint16_t i = 0; i < req->config->n_resources; i++) {
+		const struct resource_config *r = &req->config->resources[i];
+		const struct fill_level *level = &req->shm->fill_levels[i];
+		bool mounted = false;
+
+		if (level->state != FILL_LOW_SPACE && level->state != FILL_LOW_INODES)
+			continue;
+		for (uint8_t n = 0; n < req->config->n_nodes; n++)
+			mounted |= core_get_resource_state(req->core, i, n) == RESOURCE_ONLINE;
+		health->filling[health->n_filling++] = (struct health_file_system){
+			.mount_point = config_get_mount_point(r) ?: r->name,
+			.volume = find_volume_of_disk(req->config, r),
+			.size_bytes = level->size_bytes,
+			.available_bytes = level->available_bytes,
+			.full_in_us = level->full_in_us,
+			.group = r->group,
+			.lacks_inodes = level->state == FILL_LOW_INODES,
+			.mounted = mounted};
+	}
+}
+
 static void collect_unprotected_data(const struct request_context *req)
 {
 	const struct config *config = req->config;
@@ -706,6 +743,7 @@ void health_input_collect(const struct request_context *req)
 	collect_violations(req);
 	collect_resource_health(req);
 	collect_unprotected_data(req);
+	collect_filling_file_systems(req);
 	for (uint16_t m = 0; m < facts->n_monitors; m++)
 		collect_monitor_health(req, m);
 	for (uint8_t i = 0; i < req->config->n_volumes; i++)

@@ -9,6 +9,7 @@
 #include "include/resource_type.h"
 #include "lib/status/command.h"
 #include "lib/util/mac.h"
+#include "lib/util/percent.h"
 
 #include <string.h>
 
@@ -436,6 +437,8 @@ json_t *status_resource_to_json(const struct request_context *req, size_t index)
 	json_t *servers = json_array();
 	bool unknown = !is_cluster_state_known(req);
 	char provides[RESOURCE_DESCRIPTION_SIZE] = "", mac[MAC_TEXT_SIZE] = "";
+	const struct fill_level *level = &req->shm->fill_levels[i];
+	const bool has_level = level->state != FILL_UNKNOWN;
 
 	if (config->fip && config->fip->has_virtual_mac)
 		mac_format(mac, config->fip->virtual_mac);
@@ -466,6 +469,11 @@ json_t *status_resource_to_json(const struct request_context *req, size_t index)
 		.provides = provides, .comment = config->comment, .group = group->name,
 		.virtual_mac = mac[0] ? mac : NULL,
 		.check_age_us = time_since_check_passed_us(req, i),
+		.size_bytes = has_level ? level->size_bytes : STATUS_NONE,
+		.available_bytes = has_level ? level->available_bytes : STATUS_NONE,
+		.used_percent = has_level ? percent_used(level->size_bytes, level->available_bytes)
+					  : STATUS_NONE,
+		.full_in_us = level->full_in_us ?: STATUS_NONE,
 		.stopped = is_resource_stopped_by_admin(req->config, req->core, i, req->now),
 		.nodes = servers, .standby = status_node_names_json(req->config, all.standby));
 }

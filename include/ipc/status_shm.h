@@ -162,6 +162,17 @@ struct unprotected_data {
 };
 #define UNPROTECTED_DATA_MAX 64
 
+enum fill_state { FILL_UNKNOWN, FILL_SOUND, FILL_LOW_SPACE, FILL_LOW_INODES };
+
+/* How full the file system of a resource is, or was when it was last mounted (E36). */
+struct fill_level {
+	/* As in df(1), the size is the sum of the used and the available space. */
+	uint64_t size_bytes, available_bytes;
+	uint64_t inodes, free_inodes; /* both 0 if unknown */
+	uint64_t full_in_us;	      /* 0 unless its growth will fill it soon */
+	uint8_t state;		      /* enum fill_state */
+};
+
 #define REPLICA_PROBLEMS_MAX (VOLUMES_MAX * DATABASE_REPLICAS_MAX)
 
 /*
@@ -304,6 +315,7 @@ struct status_shm {
 	struct prereq_message prereq_messages[PREREQ_MESSAGES_MAX];
 	struct standby_difference differences[STANDBY_DIFFERENCES_MAX];
 	struct unprotected_data unprotected_data[UNPROTECTED_DATA_MAX];
+	struct fill_level fill_levels[RESOURCES_MAX];
 	char observer_limitation[EVENT_TEXT_SIZE]; /* why this node may not see writes, or "" */
 	struct replica_problem replica_problems[REPLICA_PROBLEMS_MAX];
 	struct database_warning database_warnings[DATABASE_WARNINGS_MAX];

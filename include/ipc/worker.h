@@ -39,6 +39,9 @@
  *       Fails with the reason if the node would not rejoin after a restart (P10).
  *   disks DIRECTORY
  *       Replies with a struct system_disk_reading for each enum system_disk_role (P12).
+ *   fill
+ *       The text has a line "RESOURCE MOUNT_POINT" for each file system. Replies with a
+ *       struct fill_reading for each one that is local, mounted and writable (E36).
  *   missing
  *       Finds the missing prerequisites of groups (G16); see enum prereq_need.
  */
@@ -56,6 +59,12 @@
  * the worker's own checksum if the daemon started in the middle of an upgrade.
  */
 extern char work_form[];
+
+struct fill_reading {
+	uint64_t size_bytes, available_bytes; /* without the reserve for root */
+	uint64_t inodes, free_inodes;
+	uint16_t resource;
+};
 
 #define CONFIG_PENDING	    "config.pending"
 #define CONFIG_APPLIED	    "config.applied"

@@ -131,6 +131,9 @@ TEST(encode_status_objects)
 				 "standby", "provides", "virtual_mac");
 
 	assert_non_null(want);
+	(void)json_object_update_new(want, json_pack("{s:i, s:i, s:i, s:i}", "size_bytes", 0,
+						     "available_bytes", 0, "used_percent", 0,
+						     "full_in_us", 0));
 	assert_true(json_equal(json, want));
 	json_decref(json);
 	json_decref(want);

@@ -447,6 +447,7 @@ void status_shm_write(struct api *api, bool changing)
 	memcpy(b->prereq_messages, api->prereqs->messages, sizeof b->prereq_messages);
 	memcpy(b->differences, api->prereqs->standby.differences, sizeof b->differences);
 	memcpy(b->unprotected_data, api->prereqs->observer.directories, sizeof b->unprotected_data);
+	fill_monitor_export(&api->prereqs->fill, b->fill_levels);
 	memcpy(b->observer_limitation, api->prereqs->observer.limitation,
 	       sizeof b->observer_limitation);
 	memcpy(b->script_needs_guests, api->prereqs->scan.script_needs_guests,

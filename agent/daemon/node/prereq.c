@@ -533,6 +533,7 @@ void prereq_check_all(struct prereqs *prereqs)
 	observer_client_update(&prereqs->observer, now);
 	standby_units_update(&prereqs->standby_units, prereqs->ctx, now);
 	path_monitor_update(&prereqs->storage, now);
+	fill_monitor_update(&prereqs->fill, now);
 	conflicts_scan_local(&prereqs->conflicts);
 	for (uint16_t g = 0; g < prereqs->ctx->config->n_groups; g++)
 		check_group_prereqs(prereqs, g, now);
@@ -558,6 +559,7 @@ void prereq_replay_events(struct prereqs *prereqs, struct store *store)
 		standby_check_apply_event(&prereqs->standby, &event);
 		observer_client_apply_event(&prereqs->observer, &event);
 		path_monitor_apply_event(&prereqs->storage, &event);
+		fill_monitor_apply_event(&prereqs->fill, &event);
 	}
 }
 
@@ -573,6 +575,7 @@ void prereq_reset_for_reload(struct prereqs *prereqs)
 	standby_units_lower_all(&prereqs->standby_units, prereqs->ctx->config);
 	conflicts_reload(&prereqs->conflicts);
 	path_monitor_reload(&prereqs->storage);
+	fill_monitor_reload(&prereqs->fill);
 	memset(prereqs->scan.text, 0, sizeof prereqs->scan.text);
 	memset(prereqs->scan.script_needs_guests, 0, sizeof prereqs->scan.script_needs_guests);
 	prereqs->scan.has_result = false;

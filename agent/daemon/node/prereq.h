@@ -17,6 +17,7 @@
 #include "agent/daemon/node/standby_check.h"
 #include "agent/daemon/node/standby_units.h"
 #include "agent/daemon/node/system_disk.h"
+#include "agent/daemon/storage/fill_monitor.h"
 #include "agent/daemon/storage/path_monitor.h"
 #include "include/ipc/monitor.h"
 #include "include/ipc/status_shm.h"
@@ -49,6 +50,7 @@ struct prereqs {
 	struct standby_units standby_units;
 	struct failed_starts failed_starts;
 	struct path_monitor storage;
+	struct fill_monitor fill;
 	struct address_conflicts conflicts;
 	struct bgp_client *bgp;
 	bool reported; /* the results were reported since the last configuration change */

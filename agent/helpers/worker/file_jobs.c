@@ -345,6 +345,20 @@ static int job_check_restart(char *const *args, char *)
 			   r == -EIO ? "Check the system disk" : "Reinstall Holdfast");
 }
 
+static int job_read_fill_levels(char *const *, char *text)
+{
+	_cleanup_free_ char *readings = NULL;
+	size_t n = 0;
+	FILE *out = open_memstream(&readings, &n);
+
+	if (!out)
+		return reply_error("out of memory");
+	fill_read_all(text, out);
+	if (fclose(out) != 0)
+		return reply_error("out of memory");
+	return write_reply(readings, n) < 0;
+}
+
 static int job_read_system_disks(char *const *args, char *)
 {
 	struct system_disk_reading readings[SYSTEM_DISK_ROLE_COUNT_];
@@ -540,6 +554,7 @@ int file_jobs_main(int argc, char **argv)
 		     {"try", 2, job_try_config},
 		     {"check", 0, job_check_config},
 		     {"disks", 1, job_read_system_disks},
+		     {"fill", 0, job_read_fill_levels},
 		     {"fence", 1, job_save_fence_ledger}};
 	_cleanup_free_ char *text = NULL;
 	size_t n;

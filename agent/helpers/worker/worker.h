@@ -22,6 +22,9 @@ void prereq_scan_run(const char *request, FILE *reply);
 void system_disk_read_all(const char *state_directory,
 			  struct system_disk_reading ret[static SYSTEM_DISK_ROLE_COUNT_]);
 
+/* Implements the job "fill". Modifies `request`. */
+void fill_read_all(char *request, FILE *reply);
+
 /* Returns whether etcd answers a read-only request, and otherwise sets `errmsg`. */
 bool etcd_is_reachable(const struct config *config, char errmsg[static ETCD_TEXT_SIZE]);
 

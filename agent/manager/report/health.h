@@ -66,6 +66,17 @@ struct health_unprotected_data {
 };
 #define HEALTH_UNPROTECTED_MAX 64
 
+/* A file system that is nearly full, or will be soon (E36). */
+struct health_file_system {
+	const char *mount_point;
+	const char *volume; /* that holds it, or NULL */
+	uint64_t size_bytes, available_bytes;
+	uint64_t full_in_us; /* 0 unless its growth will fill it soon */
+	uint16_t group;
+	bool lacks_inodes;
+	bool mounted; /* Otherwise the figures are from its last mount. */
+};
+
 struct health_node {
 	const char *pool_warning; /* Says how full its thin pool is, if nearly full; or NULL. */
 	char name[NAME_SIZE];
@@ -311,6 +322,8 @@ struct health_input {
 	const char *observer_limitation;
 	uint8_t n_unprotected;
 	struct health_unprotected_data unprotected[HEALTH_UNPROTECTED_MAX];
+	uint16_t n_filling;
+	struct health_file_system filling[RESOURCES_MAX];
 	struct health_node nodes[NODES_MAX];
 	struct health_group groups[GROUPS_MAX];
 	struct health_monitor monitors[MONITORS_MAX];
@@ -424,6 +437,7 @@ void health_check_nodes(const struct health_input *input, struct health_report *
 void health_check_connectivity(const struct health_input *input, struct health_report *report);
 /* Reports failed or missing paths to shared disks, and other storage problems. */
 void health_check_storage(const struct health_input *input, struct health_report *report);
+void health_check_fill_levels(const struct health_input *input, struct health_report *report);
 void health_check_unresponsive(const struct health_node *node, struct health_report *report);
 /* Returns true if there is any sign that the node is powered on, even if it is unreachable. */
 bool health_node_has_power(const struct health_node *node);

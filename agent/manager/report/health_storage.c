@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Health checks for the paths to shared disks (E20). */
+/* Health checks for the paths to shared disks (E20) and the fill levels of file systems (E36). */
 #include "agent/manager/report/health.h"
+
+#include "lib/util/parse.h"
+#include "lib/util/percent.h"
 
 #include <stdio.h>
 
@@ -68,5 +71,57 @@ void health_check_storage(const struct health_input *input, struct health_report
 		if (n->storage_problem && *n->storage_problem)
 			health_add(report, PROBLEM_STORAGE_FAULT, n->name, "node %s: %s", n->name,
 				   n->storage_problem);
+	}
+}
+
+/* format_size() shows a large unit only for an exact multiple of it. */
+static const char *format_rounded_size(char buf[static SIZE_STRLEN], uint64_t bytes)
+{
+	unsigned int shift = bytes >= 10ULL << 30 ? 30 : 20;
+
+	return format_size(buf, bytes >> shift << shift);
+}
+
+static void describe_shortage(const struct health_file_system *fs,
+			      char ret[static HEALTH_TEXT_SIZE])
+{
+	const char *verb = fs->mounted ? "is" : "was last";
+	char available[SIZE_STRLEN], size[SIZE_STRLEN], time[DURATION_STRLEN];
+	char trend[DURATION_STRLEN + 32] = "";
+	uint64_t unit_us = 60 * USEC_PER_SEC;
+
+	if (fs->lacks_inodes) {
+		health_format(ret, "%s running out of inodes", verb);
+		return;
+	}
+	if (fs->full_in_us >= 120 * unit_us)
+		unit_us *= 60;
+	if (fs->full_in_us && fs->mounted)
+		(void)snprintf(trend, sizeof trend, ", and will be full in about %s",
+			       format_duration(time, (fs->full_in_us / unit_us + 1) * unit_us));
+	health_format(ret, "%s %u %% full (%s of %s available)%s", verb,
+		      percent_used(fs->size_bytes, fs->available_bytes),
+		      format_rounded_size(available, fs->available_bytes),
+		      format_rounded_size(size, fs->size_bytes), trend);
+}
+
+void health_check_fill_levels(const struct health_input *input, struct health_report *report)
+{
+	for (uint16_t i = 0; i < input->n_filling; i++) {
+		const struct health_file_system *fs = &input->filling[i];
+		const char *group = input->groups[fs->group].name;
+		char shortage[HEALTH_TEXT_SIZE];
+
+		describe_shortage(fs, shortage);
+		if (fs->volume)
+			health_add(report, PROBLEM_FILESYSTEM_FILLING, group,
+				   "volume %s of group %s %s\n"
+				   "Delete files, or grow it: holdfast volume resize %s SIZE",
+				   fs->volume, group, shortage, fs->volume);
+		else
+			health_add(report, PROBLEM_FILESYSTEM_FILLING, group,
+				   "file system %.80s of group %s %s\n"
+				   "Delete files, or enlarge its disk",
+				   fs->mount_point, group, shortage);
 	}
 }
