@@ -233,6 +233,7 @@ static const struct cli_option service_add_options[] = {
 	{"volume-group", 0, "VG", "with --replicate: LVM volume group on both nodes"},
 	{"empty-disk", 0, "DEVICE", "with --replicate: create that volume group on this disk"},
 	{"size", 0, "SIZE", "with --replicate: size of the volume"},
+	{"snapshots", 0, NULL, "with --replicate: use a thin pool, which allows snapshots"},
 	{"local-data", 0, "=DIRS",
 	 "accept that each node keeps its own data, or these directories"},
 	{"check", 0, "CHECK", "health check: a URL, a protocol such as smtp:587, or none"},
@@ -248,7 +249,8 @@ static const struct cli_option service_add_options[] = {
 	{0},
 };
 
-static const struct cli_option service_plan_options[] = {
+static const struct cli_option service_remove_options[] = {
+	{"keep-running", 0, NULL, "hand it over to systemd on its node, with its address and data"},
 	{"dry-run", 0, NULL, "show the plan without changing anything"},
 	YES_OPTION,
 	{0},
@@ -354,8 +356,8 @@ static const struct cli_option apply_options[] = {
 	YES_OPTION,
 	{"stop-groups", 0, NULL, "restart groups whose resources change, without asking"},
 	{"leave-running", 0, NULL,
-	 "remove resources from the configuration even if they failed to stop and may still be "
-	 "running"},
+	 "remove resources even if they may still be running: those that failed to stop, and the "
+	 "units and floating IPs of a group in maintenance mode"},
 	{"dry-run", 0, NULL, "check the file on all nodes and show what would change"},
 	{"offline", 0, NULL, "install the file on this node only, while holdfastd is stopped"},
 	{"config", 0, "PATH", "the file to replace (with --offline)"},
@@ -563,7 +565,7 @@ const struct cli_command cli_commands[] = {
 	 service_add_options, cli_service_add, NULL},
 	{"service remove", "UNIT", 1, 1, "stop a systemd service and remove it from the cluster",
 	 "Also removes the address, disk and health check that 'service add' has created.",
-	 service_plan_options, cli_service_remove, NULL},
+	 service_remove_options, cli_service_remove, NULL},
 	{"service check", "NAME", 1, 1, "compare the standbys of a service with its owner",
 	 "NAME is a unit or a group. Also rehearses the start on each standby. "
 	 "Exit status: 0 no unaccepted findings, 1 otherwise.",
@@ -732,7 +734,7 @@ const struct cli_command cli_commands[] = {
 	 "an automatically created group of the same name.",
 	 create_options, cli_volume_create, NULL},
 	{"volume resize", "VOLUME SIZE", 2, 2, "grow a volume while it is in use",
-	 "Afterwards, grow its file system with resize2fs or xfs_growfs.", wait_options,
+	 "An ext4 or XFS file system that the cluster mounts grows with it.", wait_options,
 	 cli_volume_resize, NULL},
 	{"volume move", "VOLUME FROM TO", 3, 3,
 	 "move a replica to another node while the volume is in use",
@@ -742,7 +744,7 @@ const struct cli_command cli_commands[] = {
 	{"volume snapshot", "VOLUME [SNAPSHOT]", 1, 2,
 	 "take a snapshot of all replicas at the same moment",
 	 "The default name of the snapshot is the current time. The volume must have been created "
-	 "with --thin.",
+	 "with --thin, or by 'service add --replicate --snapshots'.",
 	 snapshot_options, cli_volume_snapshot, NULL},
 	{"volume snapshots", "[VOLUME]", 0, 1, "list snapshots with their time, size and nodes",
 	 NULL, NULL, cli_volume_list_snapshots, NULL},

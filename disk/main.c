@@ -7,6 +7,7 @@
 #include "disk/scsi/audit.h"
 #include "disk/quorum/quorum.h"
 #include "disk/fs/bind.h"
+#include "disk/fs/grow.h"
 #include "disk/scsi/paths.h"
 #include "disk/scsi/queueing.h"
 
@@ -36,7 +37,8 @@ static const char usage[] =
 	"mounted and working (exit status 0, otherwise 7). read also reads from the device, "
 	"find\n"
 	"also detects use outside Holdfast (8), and test checks that its disks can be reserved.\n"
-	"Names: device, mount_point, filesystem, options, lvm, check, urgent, guest, note, off;\n"
+	"Names: device, mount_point, filesystem, options, lvm, check, urgent, guest, note, off, "
+	"size;\n"
 	"cluster, node, nodes, epoch and quorum to keep other nodes from writing to its disks.\n"
 	"holdfastd runs it for resources of type disk: see holdfast.conf(5).\n\n"
 	"       holdfast-disk held|aptpl|flush NAME=VALUE...\n"
@@ -47,6 +49,8 @@ static const char usage[] =
 	"the\n"
 	"configured queueing. Names as above. With unconfirmed=NODES, stop keeps the "
 	"reservation.\n\n"
+	"       holdfast-disk grow device=DEVICE\n"
+	"Grows the file system to the size of its device (exit status 7 if it is not mounted).\n\n"
 	"       holdfast-disk bind start|stop|find disk=DIR source=PATH mount_point=DIR\n"
 	"Mounts the directory PATH of the file system on disk=DIR, for resources of type bind.\n\n"
 	"       holdfast-disk changes DIGEST\n"
@@ -100,13 +104,31 @@ static bool parse_arguments(char **args, const struct argument *all)
 
 /* ---- file systems ---- */
 
+/*
+ * The volume may have grown while it was stopped, for example because it was full. A file system
+ * that cannot follow still works, so a failure is only a remark (E37).
+ */
+static enum mount_result start_and_grow(const struct mount_spec *v,
+					char errmsg[static MOUNT_ERRMSG_SIZE])
+{
+	enum mount_result result = mount_start(v, errmsg);
+
+	if (result != MOUNT_DONE || !v->volume_bytes)
+		return result;
+	mount_await_device_size(v->device, v->volume_bytes);
+	(void)mount_grow(v->device, true, errmsg);
+	return MOUNT_DONE;
+}
+
 static int run_mount_action(const char *action, const struct mount_spec *v)
 {
 	char errmsg[MOUNT_ERRMSG_SIZE] = "";
 	int r = -1;
 
 	if (strcmp(action, "start") == 0)
-		r = mount_start(v, errmsg);
+		r = start_and_grow(v, errmsg);
+	else if (strcmp(action, "grow") == 0)
+		r = mount_grow(v->device, false, errmsg);
 	else if (strcmp(action, "stop") == 0)
 		r = mount_stop(v, errmsg);
 	else if (strcmp(action, "unblock") == 0)
@@ -135,9 +157,10 @@ static int run_filesystem_command(const char *action, char **args)
 			       .record_path = "",
 			       .quorum = "",
 			       .node = {.cluster = "", .name = "", .nodes = "", .fenced = ""}};
-	const char *epoch = "0";
+	const char *epoch = "0", *size = "0";
 	uint64_t number;
 	const struct argument all[] = {
+		{"size=", &size, NULL},
 		{"device=", &v.device, NULL},
 		{"mount_point=", &v.mount_point, NULL},
 		{"filesystem=", &v.filesystem, NULL},
@@ -159,7 +182,10 @@ static int run_filesystem_command(const char *action, char **args)
 	};
 
 	if (!parse_arguments(args, all) || parse_u64(epoch, 0, UINT64_MAX, &number) < 0 ||
-	    ((!v.device || !v.mount_point) && strcmp(action, "requeue") != 0))
+	    parse_u64(size, 0, UINT64_MAX, &v.volume_bytes) < 0 ||
+	    (!v.device && strcmp(action, "requeue") != 0))
+		return -1;
+	if (!v.mount_point && strcmp(action, "requeue") != 0 && strcmp(action, "grow") != 0)
 		return -1;
 	v.node.epoch = (uint32_t)number;
 	return run_mount_action(action, &v);

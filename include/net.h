@@ -409,6 +409,11 @@ const char *net_fip_get_missing_route(const struct net *net, uint16_t fip);
  * remain.
  */
 _must_check_ int net_fip_stop(struct net *net, uint16_t fip);
+/*
+ * Stops managing a floating IP, and leaves its address in place without an expiry time. Its routes
+ * and its virtual MAC address are removed. Returns 0, or -errno if the address may still expire.
+ */
+_must_check_ int net_fip_abandon(struct net *net, uint16_t fip);
 
 /*
  * Restarts the announcements for all floating IPs, because clients may have missed the earlier

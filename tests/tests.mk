@@ -160,7 +160,7 @@ check-vm-all: deb rpm ## check-vm with all faults and two Debian releases; setup
 	$(call pytest_vm,package failover setup sites postgres ansible) -k "not (lost_site or lost_link or test_change or rolling_reboot)"
 check-replicate: deb ## stock MariaDB and Samba on real DRBD, with outages and with damaged, hung and dead disks (root, 40 min)
 	$(needs) check
-	$(call pytest_vm,volume continuity)
+	$(call pytest_vm,volume volume_life continuity)
 check-manual-mode: deb ## stock MariaDB on real DRBD and two machines, through power cuts, a split and blackouts (root, 7 min)
 	$(needs) check
 	$(call pytest_vm,manual_mode)

@@ -97,7 +97,8 @@ void index_map_build(const struct core_config *old, const struct core_config *cf
 /*
  * Returns whether `cfg` removes a resource that is still running, or changes its kind. Such a
  * resource could no longer be stopped. A resource whose stop has already failed does not count: it
- * is dropped with the administrator's consent (agent/daemon/api/config_txn.c).
+ * is dropped with the administrator's consent (agent/daemon/api/config_txn.c). The same consent
+ * hands over the resources of a group in maintenance mode, which no node starts meanwhile (C4a).
  */
 static bool would_drop_running_resource(const struct core *old, const struct core_config *cfg)
 {
@@ -106,6 +107,9 @@ static bool would_drop_running_resource(const struct core *old, const struct cor
 		uint16_t now = find_resource_by_name(cfg, r->name, old->cfg.groups[r->group].name);
 
 		if (now != UINT16_MAX && cfg->resources[now].address == r->address)
+			continue;
+		if (now == UINT16_MAX && old->desired.groups[r->group].maintenance &&
+		    !old->groups.resources[i].operation)
 			continue;
 		if ((old->groups.entries[r->group].run &&
 		     !(old->groups.resources[i].stop &&

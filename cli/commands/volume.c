@@ -90,7 +90,16 @@ struct volume_job {
 	const char *name;
 	json_int_t job;
 	ha_time deadline;
+	bool grows_file_system; /* when the job has succeeded */
 };
+
+static const json_t *fetch_volume(struct cli *cli, const char *name)
+{
+	const json_t *reply =
+		call_agent(cli, "VolumeList", json_pack("{s:s}", "volume", name), CALL_TIMEOUT_US);
+
+	return json_array_get(json_object_get(reply, "volumes"), 0);
+}
 
 static void print_job_progress(const struct volume_job *ctx, const char *text)
 {
@@ -141,6 +150,38 @@ static void print_volume_problem(const struct volume_job *ctx, char last_shown[s
 	fflush(ctx->cli->out);
 }
 
+/* Only the node that has the mount can do this. Otherwise the next mount does it (E37). */
+static void grow_file_system(const struct volume_job *ctx)
+{
+	const json_t *volume = fetch_volume(ctx->cli, ctx->name), *output = NULL;
+	struct cli target = cli_copy_nonfatal(ctx->cli);
+
+	target.json = false;
+	target.host = field_get_string(volume, "current");
+	if (*target.host)
+		output = json_object_get(
+			call_agent(&target, "UnitStep",
+				   json_pack("{s:s, s:s, s:{s:s}}", "unit", "", "step",
+					     "grow-file-system", "input", "volume", ctx->name),
+				   WAIT_TIMEOUT_US),
+			"output");
+	if (*field_get_string(output, "failure"))
+		text_printf(ctx->cli->err, "%s: %s\n", target.host,
+			    field_get_string(output, "failure"));
+	if (target.failure || *field_get_string(output, "failure"))
+		cli_fail_exit(ctx->cli, CLI_FAILED, "Failed",
+			      "volume %s has grown, but its file system on %s has not. Correct the "
+			      "error above, and repeat this command",
+			      ctx->name, target.host);
+	if (output && !field_get_bool(output, "unmounted"))
+		print_job_progress(ctx, "its file system has grown too");
+	else if (!ctx->cli->json)
+		text_printf(ctx->cli->out,
+			    "volume %s is not mounted. Its file system will grow when group %s "
+			    "next mounts it.\n",
+			    ctx->name, field_get_string(volume, "group"));
+}
+
 static enum cli_exit wait_for_job(const struct volume_job *ctx)
 {
 	char problem[MESSAGE_SIZE] = "";
@@ -156,6 +197,8 @@ static enum cli_exit wait_for_job(const struct volume_job *ctx)
 		json_int_t percent = field_get_int(job, "percent");
 		char text[32];
 
+		if (ctx->grows_file_system && field_equals(job, "state", "succeeded"))
+			grow_file_system(ctx);
 		if (!field_equals(job, "state", "running"))
 			return report_job_result(ctx, job, true);
 		if (percent > last_shown) {
@@ -175,12 +218,9 @@ static enum cli_exit wait_for_job(const struct volume_job *ctx)
 	}
 }
 
-/*
- * Submits a job to the agent and prints the result. If `wait` is set, as it is for short jobs,
- * waits for the job to finish even without --wait. Takes ownership of `parameters`.
- */
-static enum cli_exit submit_job(struct cli *cli, const struct cli_args *args, const char *method,
-				json_t *parameters, bool wait)
+/* Takes ownership of `parameters`. */
+static struct volume_job start_job(struct cli *cli, const struct cli_args *args, const char *method,
+				   json_t *parameters)
 {
 	uint64_t us = cli_option_duration_us(cli, args, "timeout",
 					     cli_has_option(args, "wait") ? WAIT_TIMEOUT_US
@@ -191,6 +231,18 @@ static enum cli_exit submit_job(struct cli *cli, const struct cli_args *args, co
 	call_redirect_to_member(cli, cli->err);
 	us = us < ACCEPT_TIMEOUT_US ? us : ACCEPT_TIMEOUT_US;
 	ctx.job = field_get_int(call_agent(cli, method, parameters, us), "job");
+	return ctx;
+}
+
+/*
+ * Submits a job to the agent and prints the result. If `wait` is set, as it is for short jobs,
+ * waits for the job to finish even without --wait. Takes ownership of `parameters`.
+ */
+static enum cli_exit submit_job(struct cli *cli, const struct cli_args *args, const char *method,
+				json_t *parameters, bool wait)
+{
+	const struct volume_job ctx = start_job(cli, args, method, parameters);
+
 	return wait || cli_has_option(args, "wait") ? wait_for_job(&ctx)
 						    : report_job_result(&ctx, NULL, false);
 }
@@ -250,13 +302,30 @@ enum cli_exit cli_volume_create(struct cli *cli, const struct cli_args *args)
 						      nodes ? split_node_list(nodes) : NULL));
 }
 
+/* Returns whether the group of the volume mounts a file system. */
+static bool may_have_file_system(struct cli *cli, const char *name)
+{
+	const char *group = field_get_string(fetch_volume(cli, name), "group");
+	const json_t *status = call_get_status(cli), *resource;
+
+	field_each (resource, status, "resources")
+		if (field_equals(resource, "group", group) &&
+		    field_equals(resource, "type", "disk"))
+			return true;
+	return false;
+}
+
 enum cli_exit cli_volume_resize(struct cli *cli, const struct cli_args *args)
 {
 	json_int_t bytes = parse_size_argument(cli, args->arg[1]);
+	struct volume_job ctx =
+		start_job(cli, args, "VolumeModify",
+			  json_pack("{s:s, s:I}", "volume", args->arg[0], "bytes", bytes));
 
-	return submit_job_wait_if_requested(
-		cli, args, "VolumeModify",
-		json_pack("{s:s, s:I}", "volume", args->arg[0], "bytes", bytes));
+	ctx.grows_file_system = may_have_file_system(cli, ctx.name);
+	if (ctx.grows_file_system || cli_has_option(args, "wait"))
+		return wait_for_job(&ctx);
+	return report_job_result(&ctx, NULL, false);
 }
 
 enum cli_exit cli_volume_move(struct cli *cli, const struct cli_args *args)
@@ -522,11 +591,7 @@ enum cli_exit cli_volume_promote_stale_replica(struct cli *cli, const struct cli
 
 static bool is_volume_paired(struct cli *cli, const char *name)
 {
-	const json_t *reply =
-		call_agent(cli, "VolumeList", json_pack("{s:s}", "volume", name), CALL_TIMEOUT_US);
-	const json_t *volume = json_array_get(json_object_get(reply, "volumes"), 0);
-
-	return *field_get_string(json_object_get(volume, "pair"), "site");
+	return *field_get_string(json_object_get(fetch_volume(cli, name), "pair"), "site");
 }
 
 static enum cli_exit create_volume_pairing_key(struct cli *cli, const struct cli_args *args)

@@ -30,6 +30,8 @@ void service_read_storage_options(struct service *s, const struct cli_args *args
 	if (!replicate &&
 	    (size || cli_has_option(args, "volume-group") || cli_has_option(args, "empty-disk")))
 		cli_usage_error(s->cli, "--size, --volume-group and --empty-disk need --replicate");
+	if (!replicate && cli_has_option(args, "snapshots"))
+		cli_usage_error(s->cli, "--snapshots needs --replicate");
 	if (!moves && cli_has_option(args, "from"))
 		cli_usage_error(
 			s->cli,
@@ -47,6 +49,7 @@ void service_read_storage_options(struct service *s, const struct cli_args *args
 		s->migration->kind = STORAGE_NEW_DISK;
 	s->migration->volume_bytes = (json_int_t)bytes;
 	s->migration->volume_group = cli_option_value(args, "volume-group");
+	s->migration->snapshots = cli_has_option(args, "snapshots");
 	s->migration->empty_disk = cli_option_value(args, "empty-disk");
 	s->request.binds = message_keep(json_array());
 }
@@ -627,9 +630,15 @@ void service_print_migration(const struct service *s, FILE *out)
 		if (m->lacks_group[i])
 			text_printf(out, "On %s, %s will become volume group %s.\n", m->nodes[i],
 				    m->empty_disk, m->volume_group);
+	for (size_t i = 0; i < 2; i++)
+		if (m->lacks_pool[i])
+			text_printf(out, "On %s, thin pool %s/%s will be created (%s).\n",
+				    m->nodes[i], m->volume_group, m->thin_pool,
+				    text_bytes(m->pool_bytes));
 	if (*m->volume && !m->volume_exists)
-		text_printf(out, "Volume %s will be created (%s).\n", m->volume,
-			    text_bytes(m->volume_bytes));
+		text_printf(out, "Volume %s will be created (%s)%s.\n", m->volume,
+			    text_bytes(m->volume_bytes),
+			    m->snapshots ? ", and can have snapshots" : "");
 	each_item (volume, m->direct_volumes)
 		text_printf(out, "Volume %s already has the data of %s, and keeps them.\n",
 			    volume->name, volume->notes.directory);

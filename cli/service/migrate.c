@@ -46,8 +46,7 @@ static bool pause_briefly(struct service *s)
 	return !service_is_interrupted(s);
 }
 
-/* Prints the messages of the command only if it fails. */
-static bool run_command(const struct service *s, const char *const words[])
+bool service_run_quietly(const struct service *s, const char *const words[])
 {
 	FILE *err = cli_capture_open();
 	json_auto_t *result = service_run_command(s->cli, words, err ?: s->cli->err);
@@ -80,9 +79,10 @@ static bool create_volume(struct service *s)
 	cli.json = false;
 	job = field_get_int(
 		call_agent(&cli, "VolumeCreate",
-			   json_pack("{s:s, s:I, s:[s, s], s:o}", "name", name, "bytes",
-				     m->volume_bytes >> 22 << 22, "nodes", m->nodes[m->source],
-				     m->nodes[!m->source], "notes", make_notes(s, false)),
+			   json_pack("{s:s, s:I, s:b, s:[s, s], s:o}", "name", name, "bytes",
+				     m->volume_bytes >> 22 << 22, "thin", m->snapshots, "nodes",
+				     m->nodes[m->source], m->nodes[!m->source], "notes",
+				     make_notes(s, false)),
 			   JOB_TIMEOUT_US),
 		"job");
 	(void)snprintf(what, sizeof what, "Creating volume %s", name);
@@ -112,7 +112,18 @@ static bool prepare_volume(struct service *s)
 				      message_json(storage_request, .device = m->empty_disk,
 						   .volume_group = m->volume_group)))
 			return fail(s, "cannot create volume group %s", m->volume_group);
-	volume_configure_storage(s->cli, m->volume_group);
+	for (size_t i = 0; i < 2; i++)
+		if (m->lacks_pool[i] &&
+		    !service_run_step(s, m->nodes[i], s->unit, "create-pool",
+				      message_json(storage_request, .volume_group = m->volume_group,
+						   .thin_pool = m->thin_pool,
+						   .bytes = m->pool_bytes)))
+			return fail(s, "cannot create thin pool %s", m->thin_pool);
+	if (m->thin_pool)
+		volume_configure_storage(s->cli,
+					 message_format("%s/%s", m->volume_group, m->thin_pool));
+	else
+		volume_configure_storage(s->cli, m->volume_group);
 	return m->volume_exists || create_volume(s);
 }
 
@@ -121,8 +132,10 @@ static bool start_volume_on_source(struct service *s)
 	const struct migration *m = s->migration;
 	const char *node = m->nodes[m->source];
 
-	if (!run_command(s, (const char *[]){"group", "start", m->volume, "--wait", NULL}) ||
-	    !run_command(s, (const char *[]){"group", "move", m->volume, node, "--wait", NULL}))
+	if (!service_run_quietly(s,
+				 (const char *[]){"group", "start", m->volume, "--wait", NULL}) ||
+	    !service_run_quietly(
+		    s, (const char *[]){"group", "move", m->volume, node, "--wait", NULL}))
 		return fail(s, "cannot use volume %s on %s", m->volume, node);
 	return true;
 }
@@ -171,44 +184,47 @@ static struct copy_job describe_job(const struct migration *m, const struct data
 	};
 }
 
-static struct copy_progress run_copy_step(const struct service *s, const char *step,
-					  const struct copy_job *job)
+static struct copy_progress run_copy_step(const struct service *s, const char *node,
+					  const char *step, const struct copy_job *job)
 {
-	const char *node = s->migration->nodes[s->migration->source];
-
 	return message_decode(copy_progress, service_run_step(s, node, s->unit, step,
 							      message_encode(copy_job, job)));
 }
 
-static bool end_copy(const struct service *s, const char *node)
+static bool end_copy(const struct service *s, const char *node, const char *device)
 {
 	return service_run_step(s, node, s->unit, "end-copy",
-				message_json(storage_request, .device = s->migration->device));
+				message_json(storage_request, .device = device));
 }
 
-/* Runs a job on the source node to its end. Only a copy can be interrupted. */
-static bool run_job(struct service *s, struct data_directory *d, enum job job)
+bool service_run_copy(struct service *s, const char *node, const struct copy_job *job,
+		      json_int_t *ret_since)
 {
-	const char *node = s->migration->nodes[s->migration->source];
-	const struct copy_job input = describe_job(s->migration, d, job);
-	struct copy_progress state = run_copy_step(s, "begin-copy", &input);
+	struct copy_progress state = run_copy_step(s, node, "begin-copy", job);
 	char what[SERVICE_LINE_SIZE];
-	int shown = job == DISCARD ? 100 : -1;
+	int shown = job->discard ? 100 : -1;
 
 	(void)snprintf(what, sizeof what, "%s %s",
-		       job == LAST_PASS ? "Copying the last changes of" : "Copying", d->path);
-	d->since = state.since;
+		       job->since ? "Copying the last changes of" : "Copying", job->directory);
+	*ret_since = state.since;
 	while (state.present && !state.done) {
 		(void)poll(NULL, 0, POLL_MS);
-		if (job != DISCARD && service_is_interrupted(s))
+		if (!job->discard && service_is_interrupted(s))
 			break;
 		show_progress(s, what, (int)state.percent % 100, &shown);
-		state = run_copy_step(s, "describe-copy", &input);
+		state = run_copy_step(s, node, "describe-copy", job);
 	}
-	(void)end_copy(s, node);
+	(void)end_copy(s, node, job->device);
 	if (state.done)
 		show_progress(s, what, 100, &shown);
 	return state.done;
+}
+
+static bool run_job(struct service *s, struct data_directory *d, enum job job)
+{
+	const struct copy_job input = describe_job(s->migration, d, job);
+
+	return service_run_copy(s, s->migration->nodes[s->migration->source], &input, &d->since);
 }
 
 static bool copy_directories(struct service *s, enum job pass)
@@ -236,7 +252,7 @@ static bool end_earlier_copies(struct service *s)
 	for (size_t i = 0; m->n_directories && i < m->n_nodes; i++) {
 		const json_t *disk;
 
-		if (!end_copy(s, m->nodes[i]))
+		if (!end_copy(s, m->nodes[i], m->device))
 			return fail(s, "%s has not answered", m->nodes[i]);
 		if (m->kind != STORAGE_NEW_DISK)
 			continue;
@@ -299,8 +315,8 @@ bool service_copy_while_running(struct service *s)
 bool service_stop_units(struct service *s)
 {
 	each_item (entry, s->plan.resources)
-		if (!run_command(s, (const char *[]){"resource", "stop", entry->resource, "--wait",
-						     NULL}))
+		if (!service_run_quietly(s, (const char *[]){"resource", "stop", entry->resource,
+							     "--wait", NULL}))
 			return fail(s, "cannot stop %s", entry->unit);
 	return true;
 }
@@ -384,7 +400,7 @@ static bool undo_copy(const struct service *s, const char *node)
 	if (!service_run_step(s, node, s->unit, "undo-copy",
 			      message_encode(storage_request, &request)))
 		return false;
-	return end_copy(s, node);
+	return end_copy(s, node, m->device);
 }
 
 void service_abandon_copies(struct service *s)
@@ -415,7 +431,7 @@ static void delete_volume(struct service *s)
 	const char *name = s->migration->volume;
 	const char *words[] = {"volume", "delete", name, "--purge", "--yes", "--wait", NULL};
 
-	if (!volume_may_exist(s) || (s->migration->abandoned && run_command(s, words)))
+	if (!volume_may_exist(s) || (s->migration->abandoned && service_run_quietly(s, words)))
 		return;
 	text_printf(s->cli->err, "Volume %s is left. To remove it: holdfast service remove %s\n",
 		    name, s->unit);

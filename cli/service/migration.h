@@ -26,6 +26,7 @@ struct service_volume {
 	const char *name;
 	struct volume_notes notes;
 	bool in_use; /* by another group than its own */
+	bool thin;
 	json_int_t bytes;
 	const char *nodes[2]; /* that have a replica */
 };
@@ -70,7 +71,11 @@ struct migration {
 	json_int_t volume_bytes;
 	bool volume_exists, volume_complete;
 	const char *volume_group, *empty_disk;
-	bool lacks_group[2];	 /* The volume group must be created on `empty_disk`. */
+	bool lacks_group[2]; /* The volume group must be created on `empty_disk`. */
+	bool snapshots;	     /* --snapshots: the volume is thin */
+	const char *thin_pool;
+	bool lacks_pool[2];	 /* The pool must be created on that node. */
+	json_int_t pool_bytes;	 /* of such a pool */
 	json_t *planned_volumes; /* the cluster's volumes on which the plan is based */
 
 	/* The unused, complete volumes of one directory each. */
@@ -140,6 +145,14 @@ struct directory_contents service_sum_contents(const struct migration *m, size_t
 
 /* ---- migrate.c: a bool result is false with s->failure ---- */
 
+/* Runs another holdfast command, and prints its messages only if it fails. Sets no s->failure. */
+bool service_run_quietly(const struct service *s, const char *const words[]);
+/*
+ * Runs one pass of a copy on `node` to its end, and stores the `since` for the next pass. A signal
+ * can interrupt a copy, but not its deletion. An error is printed.
+ */
+bool service_run_copy(struct service *s, const char *node, const struct copy_job *job,
+		      json_int_t *ret_since);
 /* Creates a new volume, and runs the first pass of the copy. */
 bool service_copy_while_running(struct service *s);
 /* Stops the units of a protected service, and leaves the rest of its group running. */

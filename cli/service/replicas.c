@@ -13,6 +13,7 @@
 
 #define MIB		 ((json_int_t)1 << 20)
 #define DEFAULT_GROUP	 "holdfast"
+#define DEFAULT_POOL	 "holdfast-pool"
 #define CHECK_TIMEOUT_US (90 * USEC_PER_SEC)
 
 struct volume_notes service_parse_notes(const char *text)
@@ -33,6 +34,7 @@ struct service_volume_list service_list_volumes(const struct service *s, const c
 			.notes = service_parse_notes(field_get_string(entry, "notes")),
 			.in_use = !field_equals(entry, "group", field_get_string(entry, "name")),
 			.bytes = field_get_int(entry, "bytes"),
+			.thin = field_get_bool(entry, "thin"),
 			.nodes = {field_get_string(json_array_get(replicas, 0), "node"),
 				  field_get_string(json_array_get(replicas, 1), "node")}};
 
@@ -119,6 +121,11 @@ static void adopt_volume(struct service *s, const struct service_volume *volume)
 			       "volumes %s and %s both have data of %s. Delete the obsolete "
 			       "volume, or clear its notes",
 			       m->volume, volume->name, s->unit);
+	if (m->snapshots && !volume->thin)
+		service_refuse(s,
+			       "volume %s already has data of %s, and cannot have snapshots. Leave "
+			       "out --snapshots, or see \"Snapshots\" in the guide to volumes",
+			       volume->name, s->unit);
 	service_use_volume(m, volume->name);
 	m->volume_exists = true;
 	m->volume_complete = volume->notes.complete;
@@ -202,15 +209,17 @@ void service_name_volume(struct service *s)
 
 /* ---- space ---- */
 
-static struct storage_space ask_storage(const struct service *s, size_t node, const char *group)
+static struct storage_space ask_storage(const struct service *s, size_t node, const char *group,
+					const char *pool)
 {
 	struct cli target = *s->cli;
 	const json_t *reply;
 
 	target.host = s->migration->nodes[node];
-	reply = call_agent(&target, "StorageCheck",
-			   json_pack("{s:s, s:i}", "volume_group", group, "bytes", 0),
-			   CHECK_TIMEOUT_US);
+	reply = call_agent(
+		&target, "StorageCheck",
+		json_pack("{s:s, s:s*, s:i}", "volume_group", group, "thin_pool", pool, "bytes", 0),
+		CHECK_TIMEOUT_US);
 	return message_decode(storage_space, json_object_get(reply, "output"));
 }
 
@@ -218,11 +227,11 @@ static struct storage_space ask_storage(const struct service *s, size_t node, co
 static struct storage_space check_storage(struct service *s, size_t node)
 {
 	struct migration *m = s->migration;
-	struct storage_space found = ask_storage(s, node, m->volume_group);
+	struct storage_space found = ask_storage(s, node, m->volume_group, NULL);
 
 	m->lacks_group[node] = m->empty_disk && *found.failure;
 	if (m->lacks_group[node])
-		found = ask_storage(s, node, "");
+		found = ask_storage(s, node, "", NULL);
 	if (*found.failure)
 		service_refuse(s, "%s: %s", m->nodes[node], found.failure);
 	if (found.drbd_9)
@@ -275,6 +284,39 @@ static json_int_t check_both_storages(struct service *s)
 	return MIN(a.free_bytes, b.free_bytes);
 }
 
+/*
+ * Returns the space for the volume in the thin pools of both nodes. A new pool takes most of
+ * `group_bytes`. The rest is for its metadata, the stamps, and an extension in an emergency.
+ */
+static json_int_t plan_thin_pools(struct service *s, json_int_t group_bytes)
+{
+	struct migration *m = s->migration;
+	json_int_t available = INT64_MAX;
+
+	m->thin_pool = *s->plan.thin_pool ? s->plan.thin_pool : DEFAULT_POOL;
+	m->pool_bytes = MAX(group_bytes / 10 * 9 - 32 * MIB, 0) / (4 * MIB) * (4 * MIB);
+	for (size_t i = 0; i < 2; i++) {
+		struct storage_space pool = message_empty(storage_space);
+
+		if (!service_run_step(s, m->nodes[i], s->unit, "inspect-pool-tools", NULL))
+			service_refuse(s, "nothing was changed, because %s cannot use a thin pool",
+				       m->nodes[i]);
+		if (!m->lacks_group[i])
+			pool = ask_storage(s, i, m->volume_group, m->thin_pool);
+		m->lacks_pool[i] = !pool.present || *pool.failure;
+		available = MIN(available, m->lacks_pool[i] ? m->pool_bytes : pool.free_bytes);
+	}
+	/* A resync keeps a snapshot of the old data, which may need as much as the volume. */
+	return available / 2;
+}
+
+/* A volume group that other volumes share must not go entirely to a small volume's pool. */
+static void limit_thin_pools(struct migration *m)
+{
+	m->pool_bytes = MIN(m->pool_bytes, MAX(m->pool_bytes / 2, 4 * m->volume_bytes));
+	m->pool_bytes -= m->pool_bytes % (4 * MIB);
+}
+
 /* Without --size, a volume gets room to grow, as far as the disks have it. */
 void service_size_volume(struct service *s)
 {
@@ -292,6 +334,15 @@ void service_size_volume(struct service *s)
 		service_refuse(s, "--size is too small: the data need at least %s",
 			       text_bytes(minimum));
 	available -= available / 1024;
+	if (m->snapshots)
+		available = plan_thin_pools(s, available);
+	if (m->snapshots && needed > available)
+		service_refuse(
+			s,
+			"the volume needs %s with room for its snapshots, but thin pool %s/%s "
+			"would have only %s free on both nodes",
+			text_bytes(2 * needed), m->volume_group, m->thin_pool,
+			text_bytes(2 * available));
 	if (needed > available)
 		service_refuse(
 			s,
@@ -299,6 +350,7 @@ void service_size_volume(struct service *s)
 			text_bytes(needed), m->volume_group, text_bytes(available));
 	if (!m->volume_bytes)
 		m->volume_bytes = MIN(used + MAX(used, 1024 * MIB), available - overhead);
+	limit_thin_pools(m);
 }
 
 struct directory_contents service_sum_contents(const struct migration *m, size_t node)

@@ -463,6 +463,36 @@ static void find_storage_of_service(struct service *s, json_t *names)
 	s->volumes = service_list_volumes(s, s->unit);
 }
 
+void service_plan_removal(struct service *s)
+{
+	const char *working_unit = s->unit;
+
+	if (!s->volumes.n)
+		s->unit = s->name;
+	each_item (volume, s->volumes)
+		list_append(s->request.replicas, (struct planned_volume){.volume = volume->name});
+	service_make_plan(s, "remove-service");
+	validate_plan(s);
+	if (s->request.keep_running)
+		s->unit = working_unit;
+}
+
+static enum cli_exit hand_over(struct service *s, const struct cli_args *args)
+{
+	struct handover h;
+
+	s->request.keep_running = true;
+	h = service_hand_over(s, args);
+	if (!s->cli->json)
+		return CLI_OK;
+	return print_json_result(s,
+				 json_pack("{s:s, s:s, s:b, s:O, s:s, s:b, s:O*}", "group", h.group,
+					   "resource", h.resource, "removes_group", !h.keeps_group,
+					   "units", h.units, "node", h.node, "restarts", h.restarts,
+					   "returned_data", h.directories),
+				 !cli_has_option(args, "dry-run"));
+}
+
 enum cli_exit cli_service_remove(struct cli *cli, const struct cli_args *args)
 {
 	bool dry_run = cli_has_option(args, "dry-run");
@@ -477,13 +507,10 @@ enum cli_exit cli_service_remove(struct cli *cli, const struct cli_args *args)
 						 false);
 		return CLI_OK;
 	}
+	if (cli_has_option(args, "keep-running"))
+		return hand_over(&s, args);
 	working_unit = s.unit;
-	if (!s.volumes.n)
-		s.unit = s.name;
-	each_item (volume, s.volumes)
-		list_append(s.request.replicas, (struct planned_volume){.volume = volume->name});
-	service_make_plan(&s, "remove-service");
-	validate_plan(&s);
+	service_plan_removal(&s);
 	text_printf(
 		cli_progress_stream(cli),
 		s.plan.removes_group

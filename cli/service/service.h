@@ -89,6 +89,14 @@ static inline bool service_is_clone(const struct service *s)
  */
 void service_make_compatible_plan(struct service *s, const char *subcommand);
 
+/* Sets s->plan to the removal of the service, which all nodes have validated. Exits on an error. */
+void service_plan_removal(struct service *s);
+
+/* ---- handover.c ---- */
+
+/* Carries out `service remove --keep-running`, or its --dry-run. Exits on an error. */
+struct handover service_hand_over(struct service *s, const struct cli_args *args);
+
 /* ---- step.c ---- */
 
 /* Returns a service about which nothing is known yet. */

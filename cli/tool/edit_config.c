@@ -2,6 +2,7 @@
 /* Edits the configuration text for `node remove`, `volume create` and `postgres create`. */
 #include "include/config_replicas.h"
 #include "cli/tool/tools.h"
+#include "lib/util/conftext.h"
 #include "lib/util/confwrite.h"
 
 #include <jansson.h>
@@ -189,6 +190,27 @@ static char *format_storage_setting(const char *location, const char *pool)
 		      : confwrite_format("storage = { volume_group = \"%s\"; };", group));
 }
 
+/* Returns the text with `pool` in its section `storage`, or NULL. */
+static char *add_thin_pool(const char *text, const char *pool)
+{
+	_cleanup_free_ char *setting = check_alloc(confwrite_format(" thin_pool = \"%s\";", pool));
+	bool is_storage = false;
+	char *next = NULL;
+	int depth = 0;
+
+	for (const char *at = text, *end; *at && (end = conftext_token_end(at)); at = end) {
+		if (*at == '{' && is_storage)
+			return asprintf(&next, "%.*s%s%s", (int)(end - text), text, setting, end) <
+					       0
+				       ? NULL
+				       : next;
+		depth += (*at == '{') - (*at == '}');
+		is_storage |= depth == 0 && (size_t)(end - at) == strlen("storage") &&
+			      strncmp(at, "storage", strlen("storage")) == 0;
+	}
+	return NULL;
+}
+
 /*
  * Returns the configuration text with a `storage` setting for `location` ("vg0" or "vg0/pool"),
  * inserted before the section that holdfastd maintains. Returns "" if no change is needed. Also
@@ -203,26 +225,28 @@ static char *set_volume_storage(const char *text, const char *location, json_t *
 	const char *pool = location[group] ? location + group + 1 : "";
 	_cleanup_free_ char *setting = format_storage_setting(location, pool);
 	struct config *from = NULL, *to = NULL;
-	bool same, needs;
+	bool same, needs, lacks_pool;
 
 	if (!managed || edit_parse_config(text, &from, errmsg) < 0)
 		return NULL;
 	needs = !from->storage.volume_group && !config_has_arbiter(from);
+	lacks_pool = *pool && from->storage.volume_group && !from->storage.thin_pool;
 	same = !from->storage.volume_group ||
 	       ((int)strlen(from->storage.volume_group) == group &&
 		strncmp(from->storage.volume_group, location, (size_t)group) == 0 &&
-		(!*pool ||
-		 (from->storage.thin_pool && strcmp(from->storage.thin_pool, pool) == 0)));
+		(!*pool || lacks_pool || strcmp(from->storage.thin_pool, pool) == 0));
 	if (!same)
 		(void)snprintf(errmsg, ERRMSG_SIZE,
 			       "the configuration already uses volume group \"%s\" for volumes. To "
 			       "change the storage section: holdfast config edit",
 			       from->storage.volume_group);
 	(void)config_free(from);
-	if (!same || !needs)
+	if (!same || !(needs || lacks_pool))
 		return same ? strdup("") : NULL;
-	if (asprintf(&next, "%.*s%s%s\n%s", n, text, n && text[n - 1] != '\n' ? "\n" : "", setting,
-		     managed) < 0)
+	if (lacks_pool)
+		next = add_thin_pool(text, pool);
+	else if (asprintf(&next, "%.*s%s%s\n%s", n, text, n && text[n - 1] != '\n' ? "\n" : "",
+			  setting, managed) < 0)
 		next = NULL;
 	if (!next || edit_parse_config(next, &to, errmsg) < 0)
 		return NULL;

@@ -34,6 +34,7 @@ struct mount_spec {
 	 * disks. NULL or "" if there are none.
 	 */
 	const char *unconfirmed;
+	uint64_t volume_bytes; /* the configured size if the device is a volume; otherwise 0 */
 	bool lvm; /* the device is a logical volume that is active only on the node that uses it */
 	bool check;  /* run fsck before mounting */
 	bool urgent; /* for a stop: kill the processes that use the file system at once */

@@ -312,6 +312,29 @@ int net_fip_stop(struct net *net, uint16_t fip)
 	return 0;
 }
 
+int net_fip_abandon(struct net *net, uint16_t fip)
+{
+	struct fip *f;
+	int r = 0;
+
+	if (fip >= NET_FIPS_MAX)
+		return -EINVAL;
+	f = &net->fips[fip];
+	if (f->state != FIP_HELD)
+		return f->state == FIP_IDLE ? 0 : net_fip_stop(net, fip);
+	net_cancel_fip_events(net, fip);
+	fip_query_finish(net, f, NET_QUERY_UNCONFIRMED, "");
+	net->filters_stale = true;
+	routes_remove_all(net, f);
+	virtual_mac_remove_from_filter(net, &f->config, f->address.link);
+	if (f->address.link && f->address.lifetime_s) {
+		f->address.lifetime_s = 0;
+		r = netlink_address_add(&net->netlink, &f->address, true);
+	}
+	*f = (struct fip){.state = FIP_IDLE};
+	return r;
+}
+
 /* ---- 3. start ---- */
 
 /* Returns the lifetime for the address, or 0 for none. `guarded`: the lease filter protects it. */

@@ -28,11 +28,25 @@ static void add_node_list_argument(struct env_builder *b, const char *key,
 	env_add(b, "%s=%s", key, names);
 }
 
+/* The file system of a volume follows the volume's size (E37). */
+static void add_volume_size_argument(struct env_builder *b, const struct config *config,
+				     const struct disk_priv *disk)
+{
+	int i;
+
+	if (!disk_is_on_volume(disk))
+		return;
+	i = config_find_object(config, CONFIG_VOLUME, disk->device + strlen(VOLUME_DEVICES));
+	if (i >= 0)
+		env_add(b, "size=%" PRIu64, config->volumes[i].bytes);
+}
+
 static void add_operation_arguments(struct env_builder *b, const struct config *config,
 				    const struct resource_command *cmd)
 {
 	const struct exec_context *context = &cmd->context;
 
+	add_volume_size_argument(b, config, cmd->priv);
 	if (context->urgent)
 		env_add(b, "urgent=true");
 	if (cmd->was_found)

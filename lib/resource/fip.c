@@ -270,6 +270,27 @@ static void reload_fip(const struct resource_command *cmd)
 }
 
 /*
+ * A floating IP that leaves the configuration while it is held becomes an ordinary address of this
+ * node (C4a). It must then work without a lease.
+ */
+static void abandon_removed_fips(struct resources *resources, const struct config *next)
+{
+	const struct resource_context *ctx = resources_get_context(resources);
+
+	for (uint16_t i = 0; i < ctx->config->n_resources; i++) {
+		const struct resource_config *r = &ctx->config->resources[i];
+		int k;
+
+		if (!r->fip || config_find_resource(next, r->name) >= 0)
+			continue;
+		k = net_fip_abandon(ctx->net, resources_index_to_number(resources, i));
+		if (k < 0)
+			log_warning("the address of %s may expire: %s", r->name, strerror(-k));
+		ctx->unprotect(r->fip, ctx->userdata);
+	}
+}
+
+/*
  * Resumes managing a floating IP that is still configured in the kernel. The error -EALREADY means
  * that the network module already manages it.
  */
@@ -342,5 +363,6 @@ const struct resource_driver fip_driver = {
 	.timeout_text = "the address did not come up in time",
 	.probe = adopt_existing_fip,
 	.reload = reload_fip,
+	.before_reload = abandon_removed_fips,
 	.dispatch = dispatch_net_events,
 };

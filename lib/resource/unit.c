@@ -176,7 +176,13 @@ static void release_units(struct resources *resources, const struct config *next
 		const struct resource_config *r = &config->resources[i];
 		uint16_t k;
 
-		if (r->type != &resource_systemd || !r->isolated)
+		if (r->type != &resource_systemd)
+			continue;
+		/* The unit may still run (C4a), and another resource may get its number. */
+		if (config_find_resource(next, r->name) < 0)
+			systemd_unwatch_unit(resources_get_driver_state(resources, r->type),
+					     resources_index_to_number(resources, i));
+		if (!r->isolated)
 			continue;
 		k = find_resource_by_unit(next, get_unit(r));
 		if (k != UINT16_MAX && next->resources[k].isolated &&

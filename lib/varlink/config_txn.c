@@ -404,10 +404,27 @@ static bool collect_prepare_result(struct transaction *t, struct txn_participant
 	return true;
 }
 
+/* With `leave_running`, nothing is stopped in a group in maintenance mode (C4a). */
+static bool is_handed_over(const struct transaction *t, const char *group)
+{
+	return t->leave_running &&
+	       field_get_bool(field_find_by_name(t->status, "groups", group), "maintenance");
+}
+
 static void find_affected_running_groups(struct transaction *t)
 {
 	json_t *name;
 
+	for (size_t i = json_array_size(t->affected); i-- > 0;)
+		if (is_handed_over(t, json_string_value(json_array_get(t->affected, i))))
+			(void)json_array_remove(t->affected, i);
+	for (size_t i = json_array_size(t->fips); i-- > 0;) {
+		const json_t *fip = field_find_by_name(
+			t->status, "resources", json_string_value(json_array_get(t->fips, i)));
+
+		if (is_handed_over(t, field_get_string(fip, "group")))
+			(void)json_array_remove(t->fips, i);
+	}
 	for (size_t i = 0; (name = json_array_get(t->affected, i)); i++) {
 		const json_t *group =
 			field_find_by_name(t->status, "groups", json_string_value(name));

@@ -14,10 +14,12 @@ import fcntl
 import glob
 import os
 import random
+import struct
 import subprocess
 import sys
 
 LOOP_CTL_ADD, LOOP_CTL_REMOVE = 0x4C80, 0x4C81
+LOOP_SET_STATUS64, LOOP_GET_STATUS64 = 0x4C04, 0x4C05
 NUMBERS = range(20000, 60000)
 
 
@@ -41,6 +43,15 @@ def attach(path, *options):
                 break
         subprocess.run(['losetup', *options, f'/dev/loop{number}', path], check=True)
     return f'/dev/loop{number}'
+
+
+def set_size_limit(device, size):
+    """Resizes a device that is in use, within the present size of its file."""
+    info = bytearray(232)  # struct loop_info64
+    with open(device, 'rb') as file:
+        fcntl.ioctl(file, LOOP_GET_STATUS64, info)
+        struct.pack_into('Q', info, 32, size)
+        fcntl.ioctl(file, LOOP_SET_STATUS64, info)
 
 
 def attached_below(directory):

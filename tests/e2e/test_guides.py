@@ -442,8 +442,15 @@ def test_access_upgrade_and_uninstall(pair):
         assert starts(pair, 'n1') == before
     pair.wait_group('n1', 'web', current=['n2'])
     pair.wait_healthy()
-    with Guide(pair, 'uninstall.md'):
-        pass
+    unit = '[Service]\nExecStart=systemd-socket-activate -l 3306 -a /bin/true\n'
+    for node in pair.names:
+        pair.write(node, '/etc/systemd/system/mariadb.service', unit)
+    add = 'holdfast service add mariadb --address 10.0.0.101/24 --clone --check none --yes'
+    pair.run('n1', add)
+    place(pair, 'mariadb', 'n1')
+    with Guide(pair, 'uninstall.md') as guide:
+        guide.substitute('10.0.0.100', '10.0.0.101')
+    pair.run('client', f'{PING} 10.0.0.101')
     pair.run('client', f'{PING} 10.0.0.100', status=1)
     pair.run('n2', 'ip address add 10.0.0.100/24 dev eth0')
     pair.wait_for('client', f'{PING} 10.0.0.100')

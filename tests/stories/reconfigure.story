@@ -118,6 +118,13 @@ story heartbeats from before a node was added say nothing about that node (J1)
 
 # ---- state that is carried over ----
 
+story a running resource can be handed over only while its group is in maintenance mode (C4a)
+	started; n0 requests GROUP_SUSPEND; wait 1s; clear starts n_stopped
+	give r0 address=no; n0 is too busy to take it; give r0 address=yes
+	remove r1; all take it; wait 1s
+	n0 requests GROUP_RESUME; wait 2s
+	starts = 0; n_stopped = 0; n0 runs r0 r1; g0 on n0
+
 story a configuration that would lose track of a running resource is refused
 	started; remove r1; n0 is too busy to take it
 	configure n_resources=2 config_hash=HASH_OLD objects_hash=HASH_OLD; g0 on n0

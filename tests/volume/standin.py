@@ -91,7 +91,8 @@ class Node:
         self.ports = None  # local and remote port, to reach another site without `holdfast-site`
         self.directory = f'{kernel.directory}/{name}'
         self.volumes, self.resources, self.tops, self.listeners = {}, {}, {}, []
-        self.pools, self.pool_percent = {'pool'}, 12.5  # thin pools, and their usage in percent
+        self.pools = {'pool': 64 << 20}  # the size of each thin pool
+        self.pool_percent = 12.5
         self.free = 512 << 20  # free bytes in the volume group
         # The number of commands so far, and the fault to inject as (kind, command number).
         self.count, self.trouble = 0, None
@@ -247,6 +248,7 @@ class FakeStorage:
         self.cuts = set()
         self.resync_s = 0.05
         self.stale_state = False
+        self.deferred_snapshots = None
         os.makedirs(f'{directory}/bin')
         self.build = os.path.abspath(build)
         tool = self.make('volume_tool', f'{HERE}/tool.c')
@@ -682,7 +684,9 @@ class FakeStorage:
         if node.group_fails or words[0].partition('/')[0] != 'vg0':
             raise CommandFailed(5, f'  Cannot process volume group {words[0]}')
         if 'data_percent' in options['--options']:
-            return f'  {64 << 20} {node.pool_percent:.2f}'
+            if (pool := words[0].partition('/')[2]) not in node.pools:
+                raise CommandFailed(5, f'  Failed to find logical volume "{words[0]}"')
+            return f'  {node.pools[pool]} {node.pool_percent:.2f}'
         key, _, value = options['--select'].partition('=')
         if key == 'origin':
             return '\n'.join(
@@ -711,6 +715,9 @@ class FakeStorage:
 
     def lvcreate(self, node, argv):
         words, options = self.options(argv)
+        if options.get('--type') == 'thin-pool':
+            node.pools[options['--name']] = int(options['--size'].rstrip('b'))
+            return
         if '--snapshot' in options:
             origin = self.volume(node, words[0])
             path = f'{os.path.dirname(words[0])}/{options["--name"]}'
@@ -739,16 +746,33 @@ class FakeStorage:
         if words[0].partition('/')[0] != 'vg0':
             raise CommandFailed(5, f'  Volume group "{words[0]}" not found')
         made = node.volumes[path] = Volume(f'{node.directory}/{path}', size, tags, of)
-        if of:
-            for r in node.resources.values():
-                if r.disk is origin and r.other and r.resync == 'Established':
-                    self.replicate(r if r.role == 'Primary' else r.other)
-            subprocess.run(['cp', '--sparse=always', origin.path, made.path], check=True)
-            made.copy_upper_metadata(origin)
+        if of and self.deferred_snapshots is not None:
+            self.deferred_snapshots.append((node, origin, made))
+        elif of:
+            self.copy_snapshot(node, origin, made)
         elif path in node.freed:
             # LVM allocates the same extents again, and zeroes only their first 4 KiB.
             with open(made.path, 'r+b') as f:
                 f.write(bytes(4096) + node.freed.pop(path)[4096:])
+
+    def copy_snapshot(self, node, origin, made):
+        for r in node.resources.values():
+            if r.disk is origin and r.other and r.resync == 'Established':
+                self.replicate(r if r.role == 'Primary' else r.other)
+        subprocess.run(['cp', '--sparse=always', origin.path, made.path], check=True)
+        made.copy_upper_metadata(origin)
+
+    @contextlib.contextmanager
+    def instant_snapshots(self):
+        """Copies the data of new snapshots only at the end of the block, which must not write. A
+        large copy would exceed the time for which Holdfast suspends writes."""
+        self.deferred_snapshots = []
+        yield
+        with self.lock:
+            deferred, self.deferred_snapshots = self.deferred_snapshots, None
+            for node, origin, made in deferred:
+                if made in node.volumes.values():
+                    self.copy_snapshot(node, origin, made)
 
     def lvchange(self, node, argv):
         words, options = self.options(argv)
@@ -811,7 +835,7 @@ class FakeStorage:
             top['lower'] = node.resource(top['table'].split()[3].removeprefix('/dev/drbd'))
             top['lower'].opened += 1
             if top['loop']:
-                subprocess.run(['losetup', '-c', top['loop']], check=False)
+                loop_device.set_size_limit(top['loop'], top['size'])
         return None
 
     def create_top(self, node, name, table):

@@ -5,6 +5,8 @@
 #include "agent/daemon/context.h"
 #include "include/config_values.h"
 #include "include/config_replicas.h"
+#include "include/net.h"
+#include "include/resource_type.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -64,8 +66,25 @@ static bool node_loses_database_replica(const struct config *from, const struct 
 	return false;
 }
 
+/*
+ * Returns whether the resource can leave the configuration while it runs (C4a). The other types
+ * depend on the daemon for their storage, their role or their routes.
+ */
+static bool can_hand_over(const struct daemon_context *ctx, const struct config *to,
+			  uint16_t resource)
+{
+	const struct resource_config *r = &ctx->config->resources[resource];
+	struct core_group_info info;
+
+	core_get_group_info(ctx->core, r->group, HA_TIME_ZERO, &info);
+	if (!info.desired.maintenance || config_find_resource(to, r->name) >= 0)
+		return false;
+	return r->fip ? !r->fip->routed : r->type == &resource_systemd && !r->everywhere;
+}
+
 bool config_txn_node_can_apply(const struct daemon_context *ctx, const struct config *config,
-			       uint8_t node, bool leave_running, char errmsg[CONFIG_TXN_ERROR_SIZE])
+			       uint8_t node, enum leave_running leave,
+			       char errmsg[CONFIG_TXN_ERROR_SIZE])
 {
 	const struct config *from = ctx->config;
 
@@ -89,7 +108,8 @@ bool config_txn_node_can_apply(const struct daemon_context *ctx, const struct co
 			return false;
 		}
 		fate = config_classify_change(from, config, i);
-		if (fate == CONFIG_RESOURCE_UNCHANGED)
+		if (fate == CONFIG_RESOURCE_UNCHANGED ||
+		    (leave == LEAVE_HANDED_OVER && can_hand_over(ctx, config, i)))
 			continue;
 		if (!is_resource_stop_stuck(ctx, i, node))
 			(void)snprintf(
@@ -97,7 +117,7 @@ bool config_txn_node_can_apply(const struct daemon_context *ctx, const struct co
 				"group %s must be stopped first: the new configuration changes or "
 				"removes its resource %s, which runs on %s",
 				group, r->name, at);
-		else if (fate == CONFIG_RESOURCE_REMOVED && !leave_running)
+		else if (fate == CONFIG_RESOURCE_REMOVED && leave == LEAVE_NOTHING)
 			(void)snprintf(
 				errmsg, CONFIG_TXN_ERROR_SIZE,
 				"resource %s of group %s has not stopped on %s, and may still "

@@ -989,12 +989,16 @@ static bool all_members_can_apply(const struct api *api, struct varlink_call *ca
 {
 	struct core_self_info self;
 	char errmsg[CONFIG_TXN_ERROR_SIZE];
+	enum leave_running leave = LEAVE_NOTHING;
 	unsigned int n;
 
+	/* The successor of a hot restart would not know the resources that it must release. */
+	if (leave_running)
+		leave = api->config_txn->pending.hot_restart ? LEAVE_STUCK : LEAVE_HANDED_OVER;
 	core_get_self_info(api->ctx->core, clock_boottime(), &self);
 	node_mask_for_each (n, self.view.members & config_get_daemon_nodes(api->ctx->config)) {
 		if (config_txn_node_can_apply(api->ctx, api->config_txn->pending.config, (uint8_t)n,
-					      leave_running, errmsg))
+					      leave, errmsg))
 			continue;
 		api_reject_call(call, "group-running", "%s", errmsg);
 		return false;

@@ -153,14 +153,21 @@ ha_time config_txn_deadline(const struct config_txn *txn);
  */
 _must_check_ bool config_txn_run_timers(struct config_txn *txn, ha_time now);
 
+/* Which resources may be removed although they may keep running. */
+enum leave_running {
+	LEAVE_NOTHING,
+	LEAVE_STUCK,	   /* those that have failed to stop */
+	LEAVE_HANDED_OVER, /* also the units and addresses of a group in maintenance mode (C4a) */
+};
+
 /*
  * Returns true if `node` runs no resource that `config` changes or removes (C4). If the result is
- * false, `errmsg` says what must stop first. With `leave_running`, a resource that failed to stop
- * may be removed, and may keep running.
+ * false, `errmsg` says what must stop first.
  */
 _must_check_ bool config_txn_node_can_apply(const struct daemon_context *ctx,
 					    const struct config *config, uint8_t node,
-					    bool leave_running, char errmsg[CONFIG_TXN_ERROR_SIZE]);
+					    enum leave_running leave,
+					    char errmsg[CONFIG_TXN_ERROR_SIZE]);
 
 /*
  * Shows in the status why a configuration is not applied, and logs an event once per generation and

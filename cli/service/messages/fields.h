@@ -195,6 +195,8 @@ FIELD(storage_request, TEXT, device)
 FIELD(storage_request, TEXT, mount_point)
 FIELD(storage_request, TEXT, volume)
 FIELD(storage_request, TEXT, volume_group)
+FIELD(storage_request, TEXT, thin_pool)
+FIELD(storage_request, NUMBER, bytes)
 FIELD(storage_request, FLAG, format) /* A file system will have to be created. */
 END
 
@@ -229,7 +231,7 @@ FIELD(directory_contents, FLAG, was_moved) /* An original was set aside earlier.
 FIELD(directory_contents, FLAG, has_private_parent)
 END
 
-/* "inspect-storage" */
+/* "inspect-storage" and "grow-file-system" */
 MESSAGE(storage_state)
 FIELD(storage_state, FLAG, unmounted) /* The mount point of the request has nothing. */
 FIELD(storage_state, FLAG, copying) /* The copy of an earlier command still uses the device. */
@@ -256,6 +258,8 @@ FIELD(copy_job, NUMBER, since) /* for the last pass, when the first began, in se
 FIELD(copy_job, FLAG, format) /* Create the file system first. */
 FIELD(copy_job, FLAG, replace) /* A finished copy is from this attempt, and was never used. */
 FIELD(copy_job, FLAG, discard) /* Delete the copy instead of making one. */
+/* Copy the mounted directory to the node's own disk. `device` is the directory that receives it. */
+FIELD(copy_job, FLAG, back)
 END
 
 MESSAGE(copy_progress)
@@ -292,6 +296,32 @@ MESSAGE(volume_notes)
 FIELD(volume_notes, TEXT, unit)
 FIELD(volume_notes, FLAG, complete)
 FIELD(volume_notes, TEXT, directory) /* on which version 0.10.0 has mounted the volume */
+END
+
+/* ---- the way out (cli/service/node/handover.c) ---- */
+
+MESSAGE(kept_address)
+FIELD(kept_address, TEXT, address)
+FIELD(kept_address, NUMBER, prefix) /* "inspect-handover" adds these two. */
+FIELD(kept_address, TEXT, interface)
+END
+
+/* The input of those steps, and the record from which an interrupted command continues. */
+MESSAGE(handover)
+FIELD(handover, TEXT, name) /* the unit as the administrator has named it */
+FIELD(handover, STRINGS, units)
+FIELD(handover, TEXT, resource) /* of the main unit */
+FIELD(handover, TEXT, group)
+FIELD(handover, TEXT, node) /* that keeps the service */
+FIELD(handover, STRINGS, nodes) /* that could run it */
+LIST(handover, kept_address, addresses)
+FIELD(handover, TEXT, address_unit) /* adds them at boot */
+FIELD(handover, STRINGS, directories) /* whose data are copied back */
+FIELD(handover, STRINGS, volumes) /* that `service add` has created for them */
+FIELD(handover, FLAG, restarts)
+FIELD(handover, FLAG, keeps_group)
+FIELD(handover, FLAG, begins_maintenance) /* The command puts the group into maintenance mode. */
+FIELD(handover, NUMBER, recorded_wall_us)
 END
 
 /* ---- the plan (cli/service/node/plan.c) ---- */
@@ -334,6 +364,7 @@ LIST(plan_request, planned_volume, replicas)
 /* Until then, the plan leaves out `replicas` and their binds. */
 FIELD(plan_request, FLAG, volumes_exist)
 FIELD(plan_request, TEXT, mount_options)
+FIELD(plan_request, FLAG, keep_running) /* for a removal */
 /* These are known when the service runs. */
 FIELD(plan_request, NUMBER, start_us)
 FIELD(plan_request, NUMBER, contention_us) /* the part of start_us that a busy host has caused */
@@ -381,8 +412,12 @@ FIELD(plan, STRINGS, foreign_mount_points) /* of the other groups */
 LIST(plan, planned_disk, disks) /* that the group has already */
 NESTED(plan, planned_disk, new_disk)
 FIELD(plan, TEXT, volume_group)
+FIELD(plan, TEXT, thin_pool)
 FIELD(plan, FLAG, is_protected) /* The cluster runs the service already, and its data will move. */
 FIELD(plan, FLAG, only_accepts) /* Likewise, but only local_directories will change. */
 FIELD(plan, STRINGS, units) /* with is_protected or for a removal, all units of the service */
 FIELD(plan, FLAG, removes_group)
+/* With keep_running. `mount_points` then has the directories whose data must be copied back. */
+LIST(plan, kept_address, addresses)
+FIELD(plan, FLAG, has_clone)
 END

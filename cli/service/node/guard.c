@@ -167,8 +167,7 @@ static json_t *find_volume_guard(const char *unit, const char *volume, const cha
 			    .unfinished = access(marker, F_OK) == 0 ? marker : NULL);
 }
 
-/* A complete guard stays, because the original may lack writes. */
-static void remove_guards(const char *id)
+static void remove_guards(const char *id, bool even_complete)
 {
 	_cleanup_(globfree) glob_t found = {0};
 	char pattern[PATH_MAX];
@@ -176,7 +175,7 @@ static void remove_guards(const char *id)
 	make_path("*", id, "{conf,unfinished}", pattern);
 	(void)glob(pattern, GLOB_BRACE, NULL, &found);
 	for (size_t i = 0; i < found.gl_pathc; i++) {
-		if (read_guard(found.gl_pathv[i]).complete)
+		if (!even_complete && read_guard(found.gl_pathv[i]).complete)
 			continue;
 		if (unlink(found.gl_pathv[i]) < 0)
 			step_fail("cannot delete %s: %s", found.gl_pathv[i], strerror(errno));
@@ -185,15 +184,30 @@ static void remove_guards(const char *id)
 	}
 }
 
+void guard_remove_all(const json_t *directories, const json_t *volumes)
+{
+	char id[GUARD_ID_SIZE];
+	const char *directory, *volume;
+
+	each_string (directory, directories)
+		remove_guards(make_id(directory, id), true);
+	each_string (volume, volumes)
+		if (parse_object_name(volume) >= 0)
+			remove_guards(volume, true);
+	if (json_array_size(directories))
+		reload_units();
+}
+
+/* A complete guard stays, because the original may lack writes. */
 static json_t *undo_copy(const struct storage_request *request)
 {
 	char id[GUARD_ID_SIZE];
 	const char *directory;
 
 	each_string (directory, request->directories)
-		remove_guards(make_id(directory, id));
+		remove_guards(make_id(directory, id), false);
 	if (parse_object_name(request->volume) >= 0)
-		remove_guards(request->volume);
+		remove_guards(request->volume, false);
 	reload_units();
 	return json_object();
 }

@@ -5,10 +5,12 @@
  */
 #include "cli/service/node/migrate.h"
 #include "cli/service/node/standby.h"
+#include "include/ipc/disk.h"
 #include "include/ipc/volume.h"
 #include "include/proc.h"
 #include "lib/util/clock.h"
 #include "lib/util/mountinfo.h"
+#include "lib/util/parse.h"
 #include "lib/util/program.h"
 
 #include <dirent.h>
@@ -50,7 +52,7 @@ void migrate_run_or_fail(json_t *words)
 			  (int)strcspn(output, "\n"), output);
 }
 
-static json_t *find_program(const char *name, const char *package)
+json_t *migrate_find_program(const char *name, const char *package)
 {
 	char path[PATH_MAX];
 
@@ -182,19 +184,14 @@ static bool has_private_parent(const char *directory)
 	return false;
 }
 
-static json_t *inspect_directory(const char *path, bool format)
+struct directory_contents migrate_measure(const char *path)
 {
+	_cleanup_free_ char *directory = check_alloc(strdup(path));
 	struct directory_contents found = {0};
 	json_int_t changed_s = 0;
-	char directory[PATH_MAX], original[PATH_MAX + sizeof ORIGINAL_SUFFIX];
 	const FTSENT *e;
 	FTS *tree;
 
-	json_decref(find_program("rsync", "rsync"));
-	if (format)
-		json_decref(find_program("mkfs.ext4", "e2fsprogs"));
-	resolve_directory(path, directory);
-	check_directory(directory);
 	tree = fts_open((char *[]){directory, NULL}, FTS_PHYSICAL | FTS_XDEV, NULL);
 	while (tree && (e = fts_read(tree))) {
 		if (e->fts_info == FTS_NS || e->fts_info == FTS_ERR || e->fts_info == FTS_DP)
@@ -208,16 +205,42 @@ static json_t *inspect_directory(const char *path, bool format)
 	}
 	if (tree)
 		(void)fts_close(tree);
+	found.changed_wall_us = changed_s * (json_int_t)USEC_PER_SEC;
+	return found;
+}
+
+static json_t *inspect_directory(const char *path, bool format)
+{
+	char directory[PATH_MAX], original[PATH_MAX + sizeof ORIGINAL_SUFFIX];
+	struct directory_contents found;
+
+	json_decref(migrate_find_program("rsync", "rsync"));
+	if (format)
+		json_decref(migrate_find_program("mkfs.ext4", "e2fsprogs"));
+	resolve_directory(path, directory);
+	check_directory(directory);
+	found = migrate_measure(directory);
 	(void)snprintf(original, sizeof original, "%s" ORIGINAL_SUFFIX, directory);
 	found.directory = directory;
 	found.was_moved = access(original, F_OK) == 0;
 	found.has_private_parent = has_private_parent(directory);
-	found.changed_wall_us = changed_s * (json_int_t)USEC_PER_SEC;
 	return message_encode(directory_contents, &found);
 }
 
-/* Appends ORIGINAL_SUFFIX, and if necessary a number. Returns 0, or -1 with errno. */
-static int rename_to_free_name(const char *directory)
+void migrate_check_mounted_directory(const char *directory)
+{
+	char resolved[PATH_MAX];
+
+	resolve_directory(directory, resolved);
+	if (strcmp(resolved, directory) != 0)
+		step_fail("%.200s is a link, or another account than root can rename it. Copy its "
+			  "data yourself, and leave out --keep-running",
+			  directory);
+	if (!path_is_mount_point(directory))
+		step_fail("%.200s is not mounted. Start the group first", directory);
+}
+
+int migrate_rename_to_free_name(const char *directory)
 {
 	char name[PATH_MAX + 32];
 
@@ -247,7 +270,7 @@ static json_t *set_original_aside(const char *directory)
 	label_get(directory, label);
 	r = rmdir(directory);
 	if (r < 0)
-		r = rename_to_free_name(directory);
+		r = migrate_rename_to_free_name(directory);
 	if (r == 0 && mkdir(directory, 0700) == 0)
 		fd = open(directory, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
 	if (fd < 0 || fchown(fd, st.st_uid, st.st_gid) < 0 || fchmod(fd, st.st_mode & 07777) < 0)
@@ -260,8 +283,9 @@ static json_t *set_original_aside(const char *directory)
 
 static json_t *use_empty_disk(const char *device, const char *group)
 {
-	json_auto_t *probe = json_pack("[o, s, s, s, s]", find_program("wipefs", "util-linux"),
-				       "--noheadings", "--output=TYPE", "--", device);
+	json_auto_t *probe =
+		json_pack("[o, s, s, s, s]", migrate_find_program("wipefs", "util-linux"),
+			  "--noheadings", "--output=TYPE", "--", device);
 	_cleanup_free_ char *found = NULL;
 	uint64_t bytes = 0;
 	int sector = 0, fd = open(device, O_RDONLY | O_EXCL | O_CLOEXEC);
@@ -272,9 +296,48 @@ static json_t *use_empty_disk(const char *device, const char *group)
 	if (!application_run(probe, NULL, TOOL_TIMEOUT_US, true, &found) || *found)
 		step_fail("%.200s is not empty (%.*s)", device, (int)strcspn(found, "\n"), found);
 	if (*group)
-		migrate_run_or_fail(json_pack("[o, s, s, s]", find_program("vgcreate", "lvm2"),
-					      "--", group, device));
+		migrate_run_or_fail(json_pack("[o, s, s, s]",
+					      migrate_find_program("vgcreate", "lvm2"), "--", group,
+					      device));
 	return message_json(storage_space, .free_bytes = (json_int_t)bytes, .sector_bytes = sector);
+}
+
+/* ---- a thin pool, and a larger volume ---- */
+
+/* LVM creates a pool without thin_check, but does not activate it after the next boot. */
+static json_t *create_pool(const struct storage_request *request)
+{
+	json_decref(migrate_find_program("thin_check", "thin-provisioning-tools"));
+	if (*request->thin_pool)
+		migrate_run_or_fail(json_pack(
+			"[o, s, s, s, o, s, s, s]", migrate_find_program("lvcreate", "lvm2"),
+			"--type", "thin-pool", "--size", json_sprintf("%lldb", request->bytes),
+			"--name", request->thin_pool, request->volume_group));
+	return json_object();
+}
+
+static json_t *grow_file_system(const char *volume)
+{
+	char path[PATH_MAX], text[256] = "";
+	struct proc_output output = {.data = text, .size = sizeof text - 1};
+	const char *argv[] = {path, "grow", message_format("device=" VOLUME_DEVICES "%s", volume),
+			      NULL};
+	const char *reason;
+	struct proc_result end;
+
+	if (parse_object_name(volume) < 0)
+		step_fail("invalid volume");
+	if (program_find_executable(DISK_PROGRAM, path) < 0)
+		step_fail(DISK_PROGRAM " is not installed");
+	end = proc_run_and_wait(&(struct proc_program){.argv = (char *const *)(uintptr_t)argv},
+				&output);
+	if (end.outcome == PROC_EXITED && end.code == DISK_GONE)
+		return message_json(storage_state, .unmounted = true);
+	reason = strstr(text, DISK_REASON) ? strstr(text, DISK_REASON) + strlen(DISK_REASON)
+					   : end.text;
+	if (!proc_succeeded(&end))
+		step_fail("%.*s", (int)strcspn(reason, "\n"), reason);
+	return message_json(storage_state, .usable = true);
 }
 
 /* ---- the copy, in a transient unit, because it may take hours ---- */
@@ -310,7 +373,9 @@ static json_t *begin_copy(const json_t *input)
 	_cleanup_free_ char *text = check_alloc(json_dumps(input, JSON_ENSURE_ASCII));
 	char unit[UNIT_NAME_SIZE], log[PATH_MAX], tool[PATH_MAX];
 
-	if (!copy.discard)
+	if (!copy.discard && copy.back)
+		migrate_check_mounted_directory(copy.directory);
+	else if (!copy.discard)
 		check_directory(copy.directory);
 	/* Another command may have finished the move since the caller has read the guards. */
 	if (copy.replace && guard_is_complete(copy.directory, copy.device))
@@ -686,6 +751,35 @@ static void run_copy(const struct copy_job *copy, int source)
 		err(EXIT_FAILURE, "cannot write to %s", copy->device);
 }
 
+/* After a failover, the same path leads to an empty or outdated directory. */
+static bool is_mount_root(int fd)
+{
+	struct statx st;
+
+	return statx(fd, "", AT_EMPTY_PATH, 0, &st) == 0 &&
+	       st.stx_attributes & STATX_ATTR_MOUNT_ROOT;
+}
+
+/* The copy belongs to the service's account, so a directory that only root can enter holds it. */
+static void run_copy_back(const struct copy_job *copy, int source)
+{
+	const char *holder = message_format("%s" RETURN_SUFFIX, copy->directory);
+
+	if (!copy->since)
+		delete_tree(holder);
+	if (copy->discard)
+		return;
+	if (!is_mount_root(source))
+		errx(EXIT_FAILURE, "%s is no longer mounted", copy->directory);
+	if ((!copy->since && mkdir(holder, 0700) < 0) || !is_controlled_by_root(holder) ||
+	    mount(holder, STORAGE, NULL, MS_BIND, NULL) < 0)
+		err(EXIT_FAILURE, "cannot write to %s", copy->device);
+	copy_directory(copy, source, STORAGE "/partial");
+	if (copy->since && rename(STORAGE "/partial", STORAGE "/" RETURNED_COPY) < 0)
+		err(EXIT_FAILURE, "cannot write to %s", copy->device);
+	unmount_storage(copy->device);
+}
+
 int migrate_copy_main(int, char **)
 {
 	json_auto_t *input = json_loads(getenv("COPY") ?: "", 0, NULL);
@@ -708,9 +802,13 @@ int migrate_copy_main(int, char **)
 		err(EXIT_FAILURE, "cannot read %s", copy.directory);
 	if (mount("view", VIEW, "tmpfs", 0, "mode=700") < 0 || mkdir(STORAGE, 0700) < 0)
 		err(EXIT_FAILURE, "cannot create a mount namespace");
-	mount_storage(&copy);
-	run_copy(&copy, source);
-	unmount_storage(copy.device);
+	if (copy.back) {
+		run_copy_back(&copy, source);
+	} else {
+		mount_storage(&copy);
+		run_copy(&copy, source);
+		unmount_storage(copy.device);
+	}
 	fingerprint_json(input, id);
 	return printf(LAST_LINE, id) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 }
@@ -728,6 +826,12 @@ json_t *migrate_run_step(const char *unit, const char *step, const json_t *input
 		return use_empty_disk(device, "");
 	if (strcmp(step, "use-empty-disk") == 0)
 		return use_empty_disk(device, request.volume_group);
+	if (strcmp(step, "inspect-pool-tools") == 0)
+		return create_pool(&message_empty(storage_request));
+	if (strcmp(step, "create-pool") == 0)
+		return create_pool(&request);
+	if (strcmp(step, "grow-file-system") == 0)
+		return grow_file_system(request.volume);
 	if (strcmp(step, "begin-copy") == 0)
 		return begin_copy(input);
 	if (strcmp(step, "describe-copy") == 0)

@@ -583,6 +583,7 @@ static void describe_storage(const struct service *s, const struct config *confi
 	const struct resource_config *r;
 
 	plan->volume_group = message_keep_text(config->storage.volume_group);
+	plan->thin_pool = message_keep_text(config->storage.thin_pool);
 	plan->mount_points = message_keep(json_array());
 	plan->foreign_mount_points = message_keep(json_array());
 	for (size_t i = 0; (r = config_get_object(config, CONFIG_RESOURCE, i)); i++) {
@@ -1099,6 +1100,108 @@ static bool is_last_service(const struct service *s, const struct resource_confi
 	return true;
 }
 
+/* Whether only addresses and storage remain in the group when the service is removed. */
+static bool is_only_user_of_group(const struct service *s, const struct resource_config *unit)
+{
+	const struct resource_config *r;
+
+	for (size_t i = 0; (r = config_get_object(s->config, CONFIG_RESOURCE, i)); i++)
+		if (r->group == unit->group && !r->fip && r->type != &resource_disk &&
+		    r->type != &resource_bind && r->type != &resource_volume &&
+		    !is_unit_of_service(s, r, unit))
+			return false;
+	return true;
+}
+
+static void plan_kept_address(const struct resource_config *r, struct plan *plan)
+{
+	char text[INET6_ADDRSTRLEN] = "";
+
+	if (r->fip->routed || r->fip->has_virtual_mac || r->fip->n_routes || r->fip->source)
+		refuse("NotChanged",
+		       "floating IP %s has routes, a virtual MAC address or a BGP announcement, "
+		       "which need Holdfast. Remove those keys, or leave out --keep-running",
+		       r->name);
+	(void)inet_ntop(r->fip->family, &r->fip->address, text, sizeof text);
+	list_append(plan->addresses, (struct kept_address){.address = message_keep_text(text)});
+}
+
+/* The copy is made beside the directory, so the parent must be on the node's own disk. */
+static void plan_returned_directory(const struct service *s, const char *directory,
+				    struct plan *plan)
+{
+	for (uint16_t i = 0; i < s->config->n_resources; i++) {
+		const char *other = s->mounts->path[i];
+
+		if (other && (config_path_is_inside(other, directory) ||
+			      config_path_is_inside(directory, other)))
+			refuse("NotChanged",
+			       "the cluster mounts both %s and %s, so it cannot copy their data "
+			       "back. Copy them yourself, and leave out --keep-running",
+			       directory, other);
+	}
+	strings_append(plan->mount_points, directory);
+}
+
+static bool is_volume_mounted(const struct service *s, const struct resource_config *volume)
+{
+	const struct resource_config *r;
+
+	for (size_t i = 0; (r = config_get_object(s->config, CONFIG_RESOURCE, i)); i++) {
+		const struct disk_priv *disk = r->priv;
+
+		if (r->type == &resource_disk && disk_is_on_volume(disk) &&
+		    volume->volume < s->config->n_volumes &&
+		    strcmp(disk->device + strlen(VOLUME_DEVICES),
+			   s->config->volumes[volume->volume].name) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Adds what the service's node must keep to the plan of a removal. */
+static void plan_handover(const struct service *s, const struct resource_config *unit,
+			  struct plan *plan)
+{
+	const struct group_config *group = &s->config->groups[unit->group];
+	const struct resource_config *r;
+
+	plan->stem = message_keep_text(s->name);
+	plan->nodes = message_keep(json_array());
+	plan->mount_points = message_keep(json_array());
+	for (uint8_t i = 0; i < group->n_nodes; i++)
+		strings_append(plan->nodes, s->config->nodes[group->nodes[i]].name);
+	for (size_t i = 0; (r = config_get_object(s->config, CONFIG_RESOURCE, i)); i++) {
+		const char *path = config_get_mount_point(r);
+		bool leaves = plan->removes_group || is_resource_of_service(s, r, unit);
+
+		if (r->group != unit->group ||
+		    (path && config_path_is_within(path, STORAGE_MOUNT_POINTS)))
+			continue;
+		if (!leaves && r->type == &resource_disk)
+			refuse("NotChanged",
+			       "disk %s would stay with the other services of group %s, but %s may "
+			       "need it. Leave out --keep-running",
+			       r->name, group->name, s->in.unit);
+		if (!leaves)
+			continue;
+		plan->has_clone |= r->everywhere;
+		if (r->fip)
+			plan_kept_address(r, plan);
+		else if (path)
+			plan_returned_directory(s, path, plan);
+		else if (r->type->get_unit)
+			list_append(plan->resources,
+				    (struct planned_unit){.unit = r->type->get_unit(r),
+							  .resource = r->name});
+		else if (!is_volume_mounted(s, r))
+			refuse("NotChanged",
+			       "%s may use %s without a file system, so its data cannot be copied "
+			       "back. Copy them yourself, and leave out --keep-running",
+			       s->in.unit, r->name);
+	}
+}
+
 static struct plan plan_removal(struct service *s)
 {
 	const struct config *config = s->config;
@@ -1108,6 +1211,7 @@ static struct plan plan_removal(struct service *s)
 	const struct monitor_config *m;
 	struct config *next;
 	const char *group;
+	struct plan plan;
 	bool whole;
 
 	if (!unit)
@@ -1116,7 +1220,9 @@ static struct plan plan_removal(struct service *s)
 		       "holdfast resource list",
 		       s->in.unit);
 	group = config->groups[unit->group].name;
-	whole = is_group_of_service(s, unit);
+	/* A service that keeps running needs the addresses and disks that it has used. */
+	whole = is_group_of_service(s, unit) ||
+		(s->in.keep_running && is_only_user_of_group(s, unit));
 	for (size_t i = 0; (m = config_get_object(config, CONFIG_MONITOR, i)); i++)
 		if (is_monitor_of_service(s, m, unit, whole))
 			remove_entry(&text, NULL, "monitors", m->name);
@@ -1138,11 +1244,14 @@ static struct plan plan_removal(struct service *s)
 		refuse("NotChanged", "cannot remove %s: %s. Use holdfast config edit", s->in.unit,
 		       s->errmsg);
 	(void)config_free(next);
-	return (struct plan){.text = message_keep_text(text),
+	plan = (struct plan){.text = message_keep_text(text),
 			     .group = group,
 			     .resource = unit->name,
 			     .removes_group = whole,
 			     .units = units};
+	if (s->in.keep_running)
+		plan_handover(s, unit, &plan);
+	return plan;
 }
 
 static struct plan make_plan(struct service *s, const char *subcommand)

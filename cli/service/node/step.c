@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The steps of `holdfast service add` that holdfastd runs on each node (method UnitStep). */
 #include "lib/resource/isolation.h"
+#include "cli/service/node/migrate.h"
 #include "cli/service/node/standby.h"
 #include "cli/service/node/start.h"
 #include "lib/proc/cgroup.h"
@@ -149,12 +150,14 @@ static json_t *change_unit(const struct step_call *call)
 
 static json_t *claim_unit(const struct step_call *call)
 {
+	handover_forget(call->unit);
 	unit_claim(call->unit, call->run_directory);
 	return message_json(change_result, .done = true);
 }
 
 static json_t *release_unit(const struct step_call *call)
 {
+	handover_forget(call->unit);
 	unit_release(call->unit);
 	return message_json(change_result, .done = true);
 }
@@ -284,7 +287,8 @@ static json_t *run_step(const struct step_call *call, const json_t *parameters)
 			return steps[i].run(call);
 	if (standby_has_step(call->step))
 		return standby_run_step(call->unit, call->step, parameters);
-	return migrate_run_step(call->unit, call->step, call->input);
+	return handover_run_step(call->unit, call->step, call->input)
+		       ?: migrate_run_step(call->unit, call->step, call->input);
 }
 
 int unit_step_main(int argc, char **)
