@@ -5,6 +5,7 @@ What runs where is known from the services' ledger (tests/e2e/writer.c) and from
 client. What should run follows from the administrator's own notes. Holdfast's status is only ever
 compared with those two.
 """
+import collections
 import dataclasses
 import math
 import typing
@@ -13,6 +14,7 @@ from admin_rigs import ADDED, HOSTS
 
 SECOND = 1000000
 FRESH_US = SECOND // 2  # A service runs if its last write or reply is at most this old.
+GAP_US = SECOND // 5  # A longer time without a write or a reply is an outage.
 QUEUED_US = SECOND // 10  # A record that takes longer to arrive has waited in a queue.
 ABORT_AFTER_US = 10 * SECOND  # WatchdogSec is 30 s, and the last ping can be 15 s old.
 CERTAIN, POSSIBLE = 'certain', 'possible'
@@ -49,6 +51,8 @@ class Ledger:
         self.newest = {}  # service -> the instance that started last
         self.unordered = set()  # the groups whose stop order is not Holdfast's responsibility
         self.history = []  # (time, text) for all events except writes
+        self.written = {}  # service -> the time of its last write
+        self.gaps = collections.defaultdict(list)  # service -> [(last write, next write)]
 
     def read(self):
         with open(self.path, 'rb') as file:
@@ -74,7 +78,9 @@ class Ledger:
         elif event == 'exit':
             instance.has_exited = True
         elif event == 'write':
-            instance.last_write = time
+            if time - self.written.get(key[0], time) > GAP_US:
+                self.gaps[key[0]].append((self.written[key[0]], time))
+            instance.last_write = self.written[key[0]] = time
             self.check_single_writer(instance)
             self.check_stop_order(instance)
 

@@ -17,6 +17,7 @@ import admin_rules  # noqa: F401 (registers its actions)
 import admin_voters  # noqa: F401 (registers its actions)
 import lib
 from admin_alerts import Alerts
+from admin_downtime import Downtime
 from admin_oracles import Ledger, Violation
 from admin_predictions import Predictions
 from admin_redundancy import Redundancy
@@ -69,7 +70,7 @@ def run_steps(rig, steps, logs=None, show=lambda text: None):
     try:
         rig.create()
         session.settle()
-        session.alerts = Alerts(session)
+        session.alerts, downtime = Alerts(session), Downtime(session)
         session.predictions, session.redundancy = Predictions(session), Redundancy(session)
         for step in steps(session):
             result.steps.append(step)
@@ -81,9 +82,11 @@ def run_steps(rig, steps, logs=None, show=lambda text: None):
             is_at_rest = not (session.notes.outage or session.notes.settings or session.edit)
             if len(result.steps) % ALERT_CHECK_STEPS == 0 and is_at_rest:
                 session.alerts.check()
+                downtime.check()
             show(f'{len(result.steps):4} {time.monotonic() - start:4.1f}s {step}')
         session.check_crashes()
         session.alerts.check()
+        downtime.check()
     except Violation as violation:
         result.violation = violation
     except (AssertionError, OSError, subprocess.SubprocessError):
