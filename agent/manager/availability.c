@@ -166,14 +166,19 @@ static json_t *group_to_json(const struct request_context *req, const struct his
 			     struct history_query query, uint16_t group)
 {
 	json_t *services = json_array(), *json;
+	bool polled = false;
 
 	query.group = req->config->groups[group].name;
+	for (uint16_t i = 0; i < req->config->n_resources; i++)
+		polled |= req->config->resources[i].group == group &&
+			  req->config->resources[i].type->has_monitor;
 	for (uint16_t i = 0; i < req->config->n_resources; i++)
 		if (is_service_of_group(&req->config->resources[i], group))
 			(void)json_array_append_new(services,
 						    service_to_json(req, history, query, i));
 	json = totals_to_json(req, history, &query, query.group);
 	(void)json_object_set_new(json, "services", services);
+	(void)json_object_set_new(json, "polled", json_boolean(polled));
 	(void)json_object_set_new(json, "check_delay_us",
 				  check_delay_to_json(req->config, query.group));
 	return json;

@@ -15,7 +15,8 @@
 #define ALIVE_FILE   "history.alive"
 #define RUNS_MAX     64 /* the number of the daemon's runs in ALIVE_FILE */
 /* After this time without an event, no late one is expected from a node that is present. */
-#define QUIET_US (300 * USEC_PER_SEC)
+#define QUIET_US	(300 * USEC_PER_SEC)
+#define PEER_TIMEOUT_US (5 * USEC_PER_SEC)
 /* After its start, a daemon needs this time to receive the events that it has missed. */
 #define CATCH_UP_US (10 * USEC_PER_SEC)
 /* Clusters with more nodes do not replicate the events of a first contact (event_filter.c). */
@@ -25,9 +26,9 @@ struct loader {
 	const struct request_context *req;
 	struct history *history;
 	struct history_input input;
-	json_t *runs; /* the content of ALIVE_FILE: objects with "incarnation" and "alive_us" */
+	json_t *runs; /* the content of ALIVE_FILE: an object for each run of the daemon */
 	int64_t alive_us[RUNS_MAX];
-	bool is_damaged, is_unreadable;
+	bool is_damaged, is_unreadable, is_catching_up;
 };
 
 static const char *get_path(const struct request_context *req, const char *name,
@@ -178,35 +179,22 @@ const struct history *history_load(const struct request_context *req)
 static void note_that_daemon_runs(struct loader *l)
 {
 	json_int_t incarnation = (json_int_t)get_newest_record(l)->local_incarnation;
-	size_t n = json_array_size(l->runs);
+	json_t *run = json_array_get(l->runs, json_array_size(l->runs) - 1);
 	char path[PATH_MAX];
 
-	if (n && field_get_int(json_array_get(l->runs, n - 1), "incarnation") == incarnation)
-		(void)json_array_remove(l->runs, n - 1);
-	while (json_array_size(l->runs) >= RUNS_MAX)
-		(void)json_array_remove(l->runs, 0);
-	(void)json_array_append_new(l->runs, json_pack("{s:I, s:I}", "incarnation", incarnation,
-						       "alive_us", (json_int_t)clock_wall_us()));
-	(void)save_json_without_sync(get_path(l->req, ALIVE_FILE, path), l->runs);
-}
-
-static bool is_catching_up(const struct loader *l)
-{
-	const struct timeline_source *source = l->input.source;
-	const struct event_record *newest = get_newest_record(l);
-
-	for (size_t i = source->n; i-- > 0;) {
-		const struct event_record *r = &source->records[i];
-
-		if (r->local_incarnation != newest->local_incarnation)
-			break;
-		if (r->event.id == EVENT_AGENT_STARTED &&
-		    strcmp(event_resolve_object_name(source->names, NAMED_NODE, r->event.origin)
-				   ?: "",
-			   l->input.self) == 0)
-			return ha_time_since(l->req->now, r->event.at) < CATCH_UP_US;
+	if (!json_is_object(run) || field_get_int(run, "incarnation") != incarnation) {
+		while (json_array_size(l->runs) >= RUNS_MAX)
+			(void)json_array_remove(l->runs, 0);
+		run = exit_if_null(json_pack("{s:I, s:I}", "incarnation", incarnation,
+					     "started_boot_us", (json_int_t)l->req->now.us));
+		(void)json_array_append(l->runs, run);
 	}
-	return false;
+	(void)json_object_set_new(run, "alive_us", json_integer((json_int_t)clock_wall_us()));
+	/* Without the file, each update would seem to be the first of this run. */
+	if (save_json_without_sync(get_path(l->req, ALIVE_FILE, path), l->runs))
+		l->is_catching_up =
+			l->req->now.us - (uint64_t)field_get_int(run, "started_boot_us") <
+			CATCH_UP_US;
 }
 
 /* Returns how many of the newest events must stay unfolded. */
@@ -222,7 +210,7 @@ static size_t count_events_to_keep(const struct loader *l)
 	}
 	if (is_quiet && !(config_get_daemon_nodes(l->req->config) & ~l->req->known))
 		return 0;
-	return unfolded > window / 2 && !is_catching_up(l) ? window / 4 : source->n;
+	return unfolded > window / 2 && !l->is_catching_up ? window / 4 : source->n;
 }
 
 static void write_history_file(const struct loader *l)
@@ -244,14 +232,97 @@ static void write_history_file(const struct loader *l)
 			    strerror(-r));
 }
 
+static bool import_from_peer(const struct loader *l, uint8_t node)
+{
+	const struct config *config = l->req->config;
+	char errmsg[VARLINK_HOST_ERROR_SIZE];
+	struct varlink_client *client = NULL;
+	json_auto_t *reply = NULL;
+	int r = varlink_client_connect_host(config->socket_path, config->nodes[node].name, errmsg,
+					    &client);
+
+	if (r >= 0)
+		r = varlink_client_call(client, "GetAvailability",
+					json_pack("{s:i}", "since_wall_us", 0), PEER_TIMEOUT_US,
+					&reply);
+	(void)varlink_client_free(client);
+	return r >= 0 && history_import(l->history, reply, (int64_t)clock_wall_us());
+}
+
+static bool has_unfolded_start(const struct loader *l, const char *group)
+{
+	const struct timeline_source *source = l->input.source;
+
+	for (const struct event_record *r = source->records; r < source->records + source->n; r++)
+		if (r->event.id == EVENT_GROUP_ONLINE &&
+		    r->number > (uint64_t)l->history->folded_number &&
+		    strcmp(event_resolve_object_name(source->names, NAMED_GROUP, r->event.group)
+				   ?: "",
+			   group) == 0)
+			return true;
+	return false;
+}
+
+/* The updates that follow an event are frequent, and more events may be on their way. */
+static bool has_settled(const struct loader *l)
+{
+	return l->history->since_us && !l->is_catching_up &&
+	       get_newest_record(l)->local_wall_us + CATCH_UP_US <= clock_wall_us();
+}
+
+/*
+ * Without its owner, the loss of a group in a blackout would go unrecorded. Returns whether the
+ * history has changed.
+ */
+static bool learn_owners(const struct loader *l)
+{
+	const struct config *config = l->req->config;
+	struct core_group_info info;
+	bool has_changed = false;
+
+	for (uint16_t g = 0; has_settled(l) && g < config->n_groups; g++) {
+		const char *name = config->groups[g].name;
+
+		core_get_group_info(l->req->core, g, l->req->now, &info);
+		if (info.state == GROUP_ONLINE && info.current != NODE_NONE &&
+		    !has_unfolded_start(l, name))
+			has_changed |= history_learn_owner(l->history, name,
+							   config->nodes[info.current].name);
+	}
+	return has_changed;
+}
+
+/* Returns whether the history has changed. */
+static bool ask_peers(const struct loader *l)
+{
+	node_mask peers = config_get_daemon_nodes(l->req->config) & ~node_bit(l->req->self);
+	struct history *history = l->history;
+	bool is_complete = !peers || (peers & l->req->known);
+	int64_t since_us = history->since_us;
+	unsigned int node;
+
+	if (history->has_asked_peers || !has_settled(l))
+		return false;
+	node_mask_for_each (node, peers & l->req->known)
+		is_complete &= import_from_peer(l, (uint8_t)node);
+	history->has_asked_peers = is_complete;
+	return is_complete || history->since_us + (int64_t)USEC_PER_SEC < since_us;
+}
+
 const struct history *history_load_and_save(const struct request_context *req)
 {
 	struct loader l;
+	bool has_changed;
 
 	start_loading(req, &l);
 	note_that_daemon_runs(&l);
 	/* A file that cannot be read now must not be replaced by a shorter history. */
-	if (!l.is_unreadable && add_events(&l, count_events_to_keep(&l)) > 0)
+	if (l.is_unreadable)
+		return finish_loading(&l);
+	has_changed = add_events(&l, count_events_to_keep(&l)) > 0;
+	has_changed |= learn_owners(&l);
+	has_changed |= ask_peers(&l);
+	if (has_changed)
 		write_history_file(&l);
 	return finish_loading(&l);
 }

@@ -134,10 +134,16 @@ static void print_limits_of_group(FILE *out, const json_t *group)
 			    "  - %s may have served its clients for up to %s of its downtime, "
 			    "which no node could observe.\n",
 			    name, text_duration(field_get_int(group, "unconfirmed_us")));
+	if (field_get_bool(group, "polled"))
+		text_printf(out,
+			    "  - A resource of %s counts as failed only from its next monitor "
+			    "operation.\n",
+			    name);
 	if (field_get_int(group, "check_delay_us"))
 		text_printf(out, "  - The checks of %s can miss a hang that is shorter than %s.\n",
 			    name, text_duration(field_get_int(group, "check_delay_us")));
-	else if (json_array_size(field_get_array(group, "services")) > 0)
+	else if (json_array_size(field_get_array(group, "services")) > 0 &&
+		 !field_get_bool(group, "polled"))
 		text_printf(out, "  - %s has no health check, so a hang is not noticed.\n", name);
 }
 

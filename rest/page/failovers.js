@@ -34,7 +34,7 @@ async function load(node) {
 const MIN = 1e4, MAX = 6e8; // range of the chart's time axis in microseconds: 10 ms to 10 minutes
 const height = us => 8 + 84 * (1 - Math.log(Math.min(MAX, Math.max(MIN, us)) / MIN) / Math.log(MAX / MIN));
 const link = f => `#failover/${encodeURIComponent(f.origin)}/${f.wall_us}`;
-const kind = f => f.took_us == null && !f.start_unknown ? 'bad' : f.planned ? 'planned' : 'failover';
+const kind = f => f.took_us == null && !f.start_unknown && !f.interruption?.planned ? 'bad' : f.planned ? 'planned' : 'failover';
 
 function chart(list) {
 	const first = Math.min(...list.map(f => f.started_wall_us)), last = Math.max(first + 1, ...list.map(f => f.started_wall_us));

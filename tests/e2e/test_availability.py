@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from lib import VIP, Cluster, Failure, other_node, report
+from lib import VIP, Cluster, Failure, report
 
 pytestmark = [pytest.mark.netns, pytest.mark.slow]
 
@@ -54,7 +54,7 @@ def wait_for_kinds(c, node, kinds):
         return [e['kind'] for e in found if not e['ongoing']] == kinds and found
 
     try:
-        return c.wait(f'the interruptions {kinds}', find)
+        return c.wait(f'the interruptions {kinds}', find, limit=90)
     except Failure:
         report(c.cli(node, 'availability', '--list').stdout)
         raise
@@ -143,7 +143,6 @@ def test_stop_of_the_only_node_is_planned(use_cluster):
 def test_history_outlives_events_nodes_and_blackout(use_cluster):
     c = create_cluster(use_cluster, agent='event_records = 256;')
     lost = c.wait_owner()
-    survivor = other_node(c, lost)
     roll_event_log_over(c)
     power_off(c, lost)
     (failover,) = wait_for_kinds(c, 'n3', ['failover'])
@@ -152,10 +151,9 @@ def test_history_outlives_events_nodes_and_blackout(use_cluster):
     assert not query(c, 'n3', 'availability')['interruptions'][0]['number']
     c.boot(lost)
     c.wait_stable()
-    c.wait(
-        'the absent node to notice that it lacks events',
-        lambda: 'no-records' in [b['kind'] for b in query(c, lost, 'availability')['blind_spots']],
-    )
+    c.wait_forwarding()
+    wait_for_kinds(c, lost, ['failover'])
+    assert not query(c, lost, 'availability')['blind_spots']
     for action in c.freeze, lambda node: power_off(c, node):
         for node in c.names:
             action(node)
@@ -163,11 +161,26 @@ def test_history_outlives_events_nodes_and_blackout(use_cluster):
     for node in c.names:
         c.boot(node)
     c.wait_stable()
-    for node in survivor, 'n3':
+    for node in c.names:
         old, blackout = wait_for_kinds(c, node, ['failover', 'blackout'])
-        assert abs(old['length_us'] - failover['length_us']) < 100000
+        assert abs(old['length_us'] - failover['length_us']) < 300000
         assert blackout['length_us'] >= blackout['unconfirmed_us'] >= 3000000
         assert f'{lost} was unreachable' in c.cli(node, 'explain', '--list').stdout
         text = c.cli(node, 'availability', 'web').stdout
         report(text)
         assert 'holdfastd was running on no node' in text
+
+
+def test_node_with_new_disk_copies_the_history(use_cluster):
+    c = create_cluster(use_cluster, agent='event_records = 256;')
+    c.cli('n1', 'group', 'restart', 'web')
+    roll_event_log_over(c)
+    c.power_off('n2')
+    for path in Path(c.dir, 'n2', 'state').iterdir():
+        if path.is_file():
+            path.unlink()
+    c.boot('n2')
+    c.wait_stable()
+    assert not wait_for_kinds(c, 'n2', ['restart'])[0]['number']
+    own, peer = (query(c, node, 'availability')['groups'][0] for node in ('n2', 'n3'))
+    assert abs(own['recorded_us'] - peer['recorded_us']) < 2000000

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Fuzzes the history file. Accepted input must be safe to report, and must be accepted again. */
+/*
+ * Fuzzes the history file, and a peer's history in its field "reply". Accepted input must be safe
+ * to report, and must be accepted again.
+ */
 #include "agent/manager/report/history.h"
 
 #include <assert.h>
@@ -21,6 +24,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	encoded = history_encode(history);
 	assert(history_decode(encoded, history + 1) == 0);
 	assert(history[1].n_entries == history->n_entries);
+	(void)history_import(history, json_object_get(json, "reply"), 1000);
 	history_finish(history);
 	history_sum(history, &query, &totals);
 	for (size_t i = 0; i < history->n_entries; i++)

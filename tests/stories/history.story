@@ -78,6 +78,12 @@ story a failover is dated by the last heartbeat, and is ongoing until a node ser
 	record() = 1; entry 0 is FAILOVER from 10050ms for 1950ms; entry 0 is unplanned
 	list() = 1; rows[0].title contains "failed over from n0 to n2"
 
+story a hung daemon's outage begins when its kernel stops answering
+	web runs on n0; at 10500ms n1 logs NODE_STALLED of n0
+	at 12500ms n1 logs NODE_UNREACHABLE of n0 with arg[0]=2500ms arg[1]=500ms
+	at 13s n1 assigns web to n2 from n0 for FAILOVER; at 14s n2 has web GROUP_ONLINE
+	record() = 1; entry 0 is FAILOVER from 12s for 2s; entry_of(0).unnoticed_us = 2s
+
 story a peer that was cut off itself does not date a later outage
 	web runs on n0; at 10300ms n2 misses n0; at 10400ms n0 logs VIEW_INSTALLED; record() = 0
 	at 90s n0 logs LEASE_EXPIRED; at 90s n0 has web GROUP_STOPPING with arg[0]=CAUSE_ADMIN
@@ -143,3 +149,15 @@ story the oldest entries are dropped, and the records begin later
 	call remove_web no; at 1s n0 has web PREREQUISITE_MET with arg[0]=PREREQ_NO_LINK arg[1]=1s
 	call repeat 10s; set records[0].event.id=EVENT_GROUP_ONLINE
 	record() <= HISTORY_ENTRIES_MAX; record() > 3000; has_forgotten()
+
+story a package upgrade counts from its stop of the unit, also if the package starts it
+	web runs on n0; at 10s n0 has web UPGRADE_WAIT with resource=r0; record() = 0
+	at 10300ms n0 has web PREREQUISITE_UNMET with arg[0]=1; record() = 1; entry 0 is ongoing
+	at 15s n0 has web PREREQUISITE_MET with arg[0]=1
+	record() = 1; entry 0 is RESTART from 10s for 5s; entry 0 is planned
+	at 20s n0 has web UPGRADE_WAIT with resource=r0
+	at 25s n0 has web RESOURCE_STOPPING with resource=r0; at 26s n0 has web GROUP_ONLINE
+	record() = 2; entry 1 is RESTART from 20s for 6s
+	# A short upgrade leaves no further event, and a later warning is unrelated.
+	at 40s n0 has web UPGRADE_WAIT with resource=r0
+	at 90s n0 has web PREREQUISITE_UNMET with arg[0]=1; record() = 2

@@ -17,6 +17,8 @@
 #define REASON_US (600 * SECOND_US)
 /* The time in which the probes after maintenance mode find a resource that is down. */
 #define PROBE_US (20 * SECOND_US)
+/* A package upgrade that has caused no warning within this time has ended. */
+#define UPGRADE_US (5 * SECOND_US)
 /* A daemon skips event numbers within this time of its start. */
 #define START_US     (10 * SECOND_US)
 #define DROP_ENTRIES (HISTORY_ENTRIES_MAX / 16)
@@ -225,7 +227,7 @@ static bool is_final_action(const struct pass *p, const struct event *e)
 static bool is_upgrade_wait(const struct pass *p, const struct event *e)
 {
 	return e->id == EVENT_UPGRADE_WAIT && e->origin == p->event->origin &&
-	       e->resource == p->event->resource;
+	       e->group == p->event->group;
 }
 
 static bool is_leave_or_return(const struct pass *p, const struct event *e)
@@ -246,9 +248,10 @@ static bool is_site_failure(const struct pass *p, const struct event *e)
 	return e->id == EVENT_SITE_LEASE_LOST && e->origin == p->event->origin;
 }
 
-static bool is_stall_expiry(const struct pass *p, const struct event *e)
+static bool is_stall(const struct pass *p, const struct event *e)
 {
-	return e->id == EVENT_NODE_STALL_EXPIRED && e->node == p->event->node;
+	return (e->id == EVENT_NODE_STALLED || e->id == EVENT_NODE_STALL_EXPIRED) &&
+	       e->node == p->event->node;
 }
 
 static bool is_daemon_start(const struct pass *p, const struct event *e)
@@ -561,20 +564,39 @@ static void on_resource_lost(struct pass *p, struct history_group *g, const char
 		  *text ? ": " : "", text);
 }
 
-/* Returns false if the resource was not waiting for a package upgrade. */
-static bool begin_restart_after_upgrade(struct pass *p, struct history_group *g,
-					const char *resource)
+/*
+ * Begins an interruption if a package upgrade has stopped a resource of the group, and returns that
+ * resource or NULL. The upgrade's own event cannot do that, because none marks the end of a short
+ * upgrade.
+ */
+static const char *begin_package_upgrade(struct pass *p, struct history_group *g)
 {
-	const struct dated_record *wait = find_earlier(p, g->served_us, is_upgrade_wait);
+	int64_t from_us = g->open.start_us ? 0 : p->now_us - UPGRADE_US;
+	const struct dated_record *wait =
+		find_earlier(p, later_of(from_us, g->served_us), is_upgrade_wait);
 	struct history_entry *entry;
+	const char *resource;
 
 	if (!wait)
-		return false;
+		return NULL;
+	resource = name_of(p, NAMED_RESOURCE, wait->record->event.resource);
 	entry = begin_interruption(p, g, HISTORY_RESTART, resource, wait->at_us);
 	if (entry)
 		set_cause(entry, "a package upgrade stopped resource %s", resource);
-	mark_recovering(g, resource);
-	return true;
+	return resource;
+}
+
+/* The owner has a warning for as long as a package upgrade keeps the resource stopped. */
+static void follow_package_upgrade(struct pass *p, struct history_group *g)
+{
+	const char *resource = begin_package_upgrade(p, g);
+
+	if (!resource)
+		return;
+	if (p->event->id == EVENT_PREREQUISITE_UNMET && !find_in_list(g->failing, resource))
+		(void)add_to_list(g->failing, resource);
+	else
+		remove_from_list(g->failing, resource);
 }
 
 static void on_resource_stopping(struct pass *p, struct history_group *g, const char *resource)
@@ -583,13 +605,11 @@ static void on_resource_stopping(struct pass *p, struct history_group *g, const 
 	struct history_entry *entry;
 	bool restarts;
 
-	if (g->recovering[0] || g->blocked) {
+	if (g->recovering[0] || g->blocked || begin_package_upgrade(p, g)) {
 		(void)begin_interruption(p, g, HISTORY_CRASH, resource, p->now_us);
 		mark_recovering(g, resource);
 		return;
 	}
-	if (begin_restart_after_upgrade(p, g, resource))
-		return;
 	received = find_earlier(p, g->served_us, is_resource_stop_command);
 	restarts = received && received->record->event.arg[3];
 	entry = begin_interruption(p, g, restarts ? HISTORY_RESTART : HISTORY_STOP, resource,
@@ -660,15 +680,20 @@ static void on_node_unreachable(struct pass *p, struct history_node *node)
 	const struct event *e = p->event;
 	int64_t heartbeat_us = time_before_event(p, e->arg[0]);
 	int64_t silent_us = time_before_event(p, e->arg[0] - timeline_failure_offset_us(e));
-	bool has_hung = find_earlier(p, heartbeat_us, is_stall_expiry);
+	const struct dated_record *stall = find_earlier(p, heartbeat_us, is_stall);
 
-	/* The kernel serves the clients of a hung daemon until the lease ends (Q6). */
-	if (has_hung || e->arg[0] < timeline_failure_offset_us(e))
+	/*
+	 * The kernel serves the clients of a hung daemon until the lease ends (Q6), or until it
+	 * stops answering too, which was one timeout ago.
+	 */
+	if (stall && stall->record->event.id == EVENT_NODE_STALLED)
+		silent_us = later_of(time_before_event(p, e->arg[1]), heartbeat_us);
+	else if (stall || e->arg[0] < timeline_failure_offset_us(e))
 		silent_us = p->now_us;
 	if (silent_us < node->silent_us)
 		return;
 	node->silent_us = silent_us;
-	node->unnoticed_us = has_hung ? p->now_us - heartbeat_us : 0;
+	node->unnoticed_us = stall ? silent_us - heartbeat_us : 0;
 }
 
 static void end_silence(struct pass *p, struct history_node *node, bool was_blind)
@@ -748,12 +773,12 @@ static void on_cluster_service_stopped(struct pass *p)
 /* ---- Events of a group ---- */
 
 /* For a group whose start is older than the records. */
-static void assume_running(const struct pass *p, struct history_group *g, const char *owner)
+static void assume_running(const struct history *h, struct history_group *g, const char *owner)
 {
 	copy_name(g->owner, owner);
 	g->online = *owner;
-	g->first_us = g->first_us ?: p->history->since_us;
-	g->served_us = g->served_us ?: p->history->since_us;
+	g->first_us = g->first_us ?: h->since_us;
+	g->served_us = g->served_us ?: h->since_us;
 }
 
 static void on_group_online(struct pass *p, struct history_group *g)
@@ -785,7 +810,7 @@ static void on_group_placed(struct pass *p, struct history_group *g)
 	const struct history_node *owner;
 
 	if (!g->owner[0] && !g->is_new && e->arg[0] == CAUSE_FAILOVER && e->arg[1] < NODES_MAX)
-		assume_running(p, g, name_of(p, NAMED_NODE, e->arg[1]));
+		assume_running(p->history, g, name_of(p, NAMED_NODE, e->arg[1]));
 	owner = find_node(p->history, g->owner);
 	if (owner && g->online && !g->blocked &&
 	    strcmp(g->owner, name_of(p, NAMED_NODE, e->node)) != 0 &&
@@ -826,6 +851,8 @@ static void on_prerequisite_changed(struct pass *p, struct history_group *g)
 		(void)add_to_list(g->cut_off, p->origin->name);
 	else
 		remove_from_list(g->cut_off, p->origin->name);
+	if (serves)
+		follow_package_upgrade(p, g);
 	/* The owner reports a short loss of the link only when it has ended. */
 	if (serves && e->arg[0] == PREREQ_NO_LINK &&
 	    (is_lost || (e->arg[1] && time_before_event(p, e->arg[1]) > g->served_us)))
@@ -894,8 +921,8 @@ static void on_event_of_owner(struct pass *p, struct history_group *g)
 		on_resource_stopping(p, g, resource);
 		break;
 	case EVENT_RESOURCE_STARTING:
-		if (!g->open.start_us)
-			(void)begin_restart_after_upgrade(p, g, resource);
+		if (!g->open.start_us && begin_package_upgrade(p, g))
+			mark_recovering(g, resource);
 		break;
 	default:
 		break;
@@ -916,7 +943,7 @@ static void on_group_event(struct pass *p, struct history_group *g)
 	const char *resource = name_of(p, NAMED_RESOURCE, e->resource);
 
 	if (!g->owner[0] && !g->is_new && implies_running_group(e))
-		assume_running(p, g, p->origin->name);
+		assume_running(p->history, g, p->origin->name);
 	switch (e->id) {
 	case EVENT_GROUP_STARTING:
 		g->is_new = !g->owner[0];
@@ -1102,6 +1129,7 @@ static void notice_missing_events(struct pass *p, const struct event_record *r)
 		*g = kept;
 	}
 	h->complete_us = p->now_us;
+	h->has_asked_peers = false;
 	add_blind_spot(h, HISTORY_MAINTENANCE, "", h->maintenance_us, known_us);
 	h->maintenance_us = 0;
 	add_blind_spot(h, HISTORY_NO_RECORDS, "", known_us, p->now_us);
@@ -1249,6 +1277,16 @@ int history_add_events(struct history *history, const struct history_input *inpu
 		added++;
 	}
 	return added;
+}
+
+bool history_learn_owner(struct history *history, const char *group, const char *owner)
+{
+	struct history_group *g = find_or_add_group(history, group);
+
+	if (!g || g->owner[0] || g->is_new)
+		return false;
+	assume_running(history, g, owner);
+	return true;
 }
 
 void history_finish(struct history *history)

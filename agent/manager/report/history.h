@@ -17,6 +17,8 @@
 #define HISTORY_NAMES_SIZE  256 /* for a list of names, separated by spaces */
 /* The longest time between two notes that holdfastd runs. */
 #define HISTORY_ALIVE_US ((int64_t)(60 * USEC_PER_SEC))
+/* The largest time or number. As a time, it is in the year 2112. */
+#define HISTORY_NUMBER_MAX ((int64_t)1 << 52)
 
 enum history_kind {
 	HISTORY_CRASH,	     /* A resource exited, and the group stayed on its node. */
@@ -69,7 +71,7 @@ struct history_group {
 	bool blocked;	  /* It is parked, or its owner is confirmed down. */
 	/* The resources that are being recovered, and those that a command has stopped. */
 	char recovering[HISTORY_NAMES_SIZE], stopped[HISTORY_NAMES_SIZE];
-	char failing[HISTORY_NAMES_SIZE]; /* The checks that fail on the owner. */
+	char failing[HISTORY_NAMES_SIZE]; /* Failing checks, and units that are being upgraded. */
 	char cut_off[HISTORY_NAMES_SIZE]; /* The nodes that its clients cannot reach. */
 	int64_t first_us;		  /* When it was first known to run. */
 	int64_t served_us;		  /* When it was last served again. */
@@ -95,6 +97,7 @@ struct history {
 	int64_t folded_number;	/* The highest number of an added event, in this node's log. */
 	int64_t complete_us;	/* No event is known to be missing since then. */
 	int64_t maintenance_us; /* When the cluster's maintenance mode began. */
+	bool has_asked_peers;	/* for the periods of which this node has no records */
 	size_t n_nodes, n_groups, n_entries;
 	struct history_node nodes[2 * NODES_MAX];
 	struct history_group groups[2 * GROUPS_MAX];
@@ -129,6 +132,11 @@ struct history_input {
  */
 _must_check_ int history_add_events(struct history *history, const struct history_input *input,
 				    size_t keep);
+/*
+ * Notes that a group whose start is not among the events has been running on `owner` all along.
+ * Returns false if the history knows the group's state already.
+ */
+bool history_learn_owner(struct history *history, const char *group, const char *owner);
 /* Appends the entries that have not ended yet. The result must not be continued or saved. */
 void history_finish(struct history *history);
 
@@ -163,6 +171,14 @@ void history_sum(const struct history *history, const struct history_query *quer
 /* Returns the latest interruption that matches, or NULL. */
 const struct history_entry *history_find_last(const struct history *history,
 					      const struct history_query *query);
+
+/* ---- history_import.c ---- */
+
+/*
+ * Copies the entries for the periods without records from a peer's reply to GetAvailability, which
+ * has arrived at `now_us`. Returns false if the import should be repeated later.
+ */
+bool history_import(struct history *history, const json_t *reply, int64_t now_us);
 
 /* ---- history_codec.c: the content of the history file ---- */
 

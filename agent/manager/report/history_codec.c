@@ -70,12 +70,10 @@ static const struct field entry_fields[] = {
 	FIELD(history, NUMBER, folded_number),
 	FIELD(history, NUMBER, complete_us),
 	FIELD(history, NUMBER, maintenance_us),
+	FIELD(history, FLAG, has_asked_peers),
 	{0},
 };
 /* clang-format on */
-
-/* As a time, this is in the year 2112. */
-#define NUMBER_MAX ((json_int_t)1 << 52)
 
 static json_t *encode_value(const struct field *field, const void *value)
 {
@@ -136,7 +134,7 @@ static bool decode_value(const struct field *field, const json_t *json, void *re
 	switch (field->type) {
 	case TYPE_NUMBER:
 		*(int64_t *)ret = number;
-		return json_is_integer(json) && number >= 0 && number <= NUMBER_MAX;
+		return json_is_integer(json) && number >= 0 && number <= HISTORY_NUMBER_MAX;
 	case TYPE_FLAG:
 		*(bool *)ret = json_is_true(json);
 		return json_is_boolean(json);
