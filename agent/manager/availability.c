@@ -2,6 +2,7 @@
 /* The method GetAvailability, and the summary of the history that the status includes. */
 #include "agent/manager/history.h"
 
+#include "include/config_services.h"
 #include "include/resource_type.h"
 #include "lib/util/clock.h"
 
@@ -122,32 +123,34 @@ static json_t *totals_to_json(const struct request_context *req, const struct hi
 			 "last_interruption", last ? interruption_to_json(req, last) : json_null());
 }
 
-static bool is_service_of_group(const struct resource_config *resource, uint16_t group)
+static bool belongs_to_other_service(const struct config *config, const struct config_service *own,
+				     uint16_t resource)
 {
-	const struct resource_type *type = resource->type;
+	struct config_service other;
 
-	return resource->group == group &&
-	       (type->get_purpose ? type->get_purpose(resource) : type->purpose) == PURPOSE_SERVICE;
+	if (config->resources[resource].group != own->group ||
+	    config_service_has_resource(config, own, resource))
+		return false;
+	for (size_t cursor = 0; config_next_service(config, &cursor, &other);)
+		if (other.group == own->group &&
+		    config_service_has_resource(config, &other, resource))
+			return true;
+	return false;
 }
 
 static json_t *service_to_json(const struct request_context *req, const struct history *history,
-			       struct history_query query, uint16_t index)
+			       struct history_query query, const struct config_service *service)
 {
-	const struct resource_config *resources = req->config->resources, *own = &resources[index];
+	const struct config *config = req->config;
 	char others[RESOURCES_MAX * NAME_SIZE] = "";
 	size_t n = 0;
-	json_t *json;
 
-	for (uint16_t i = 0; i < req->config->n_resources; i++)
-		if (i != index && is_service_of_group(&resources[i], own->group))
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if (belongs_to_other_service(config, service, i))
 			n += (size_t)snprintf(others + n, sizeof others - n, "%s%s", n ? " " : "",
-					      resources[i].name);
+					      config->resources[i].name);
 	query.ignored = others;
-	json = totals_to_json(req, history, &query, own->name);
-	if (own->type->get_unit && own->type->get_unit(own))
-		(void)json_object_set_new(json, "unit",
-					  status_string_to_json(own->type->get_unit(own)));
-	return json;
+	return totals_to_json(req, history, &query, service->name);
 }
 
 static json_t *check_delay_to_json(const struct config *config, const char *group)
@@ -166,16 +169,17 @@ static json_t *group_to_json(const struct request_context *req, const struct his
 			     struct history_query query, uint16_t group)
 {
 	json_t *services = json_array(), *json;
+	struct config_service service;
 	bool polled = false;
 
 	query.group = req->config->groups[group].name;
 	for (uint16_t i = 0; i < req->config->n_resources; i++)
 		polled |= req->config->resources[i].group == group &&
 			  req->config->resources[i].type->has_monitor;
-	for (uint16_t i = 0; i < req->config->n_resources; i++)
-		if (is_service_of_group(&req->config->resources[i], group))
+	for (size_t cursor = 0; config_next_service(req->config, &cursor, &service);)
+		if (service.group == group)
 			(void)json_array_append_new(services,
-						    service_to_json(req, history, query, i));
+						    service_to_json(req, history, query, &service));
 	json = totals_to_json(req, history, &query, query.group);
 	(void)json_object_set_new(json, "services", services);
 	(void)json_object_set_new(json, "polled", json_boolean(polled));

@@ -25,20 +25,11 @@ static void print_rows(FILE *out, const json_t *reply, row_fn *print, const void
 
 	field_each (group, reply, "groups") {
 		struct row row = {field_get_string(group, "name"), "", group};
-		char name[256];
 
 		if (json_array_size(field_get_array(group, "services")) == 0)
 			print(out, &row, userdata);
 		field_each (service, group, "services") {
-			const char *unit = field_get_string(service, "unit");
-			char *suffix;
-
-			(void)snprintf(name, sizeof name, "%s",
-				       *unit ? unit : field_get_string(service, "name"));
-			suffix = strrchr(name, '.');
-			if (*unit && suffix && strcmp(suffix, ".service") == 0)
-				*suffix = '\0';
-			row.service = name;
+			row.service = field_get_string(service, "name");
 			row.totals = service;
 			print(out, &row, userdata);
 		}
@@ -142,9 +133,10 @@ static void print_limits_of_group(FILE *out, const json_t *group)
 	if (field_get_int(group, "check_delay_us"))
 		text_printf(out, "  - The checks of %s can miss a hang that is shorter than %s.\n",
 			    name, text_duration(field_get_int(group, "check_delay_us")));
-	else if (json_array_size(field_get_array(group, "services")) > 0 &&
-		 !field_get_bool(group, "polled"))
-		text_printf(out, "  - %s has no health check, so a hang is not noticed.\n", name);
+	else if (!field_get_bool(group, "polled"))
+		text_printf(out,
+			    "  - %s has no health check, so a service that hangs is not noticed.\n",
+			    name);
 }
 
 static void print_blind_spots(FILE *out, const json_t *reply, bool all)

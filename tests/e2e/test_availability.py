@@ -125,8 +125,8 @@ def test_every_interruption_is_listed(use_cluster):
     report(listed + c.cli('n3', 'availability', 'web').stdout)
     assert len(listed.splitlines()) == len(kinds)
     (row,) = csv.DictReader(c.cli('n3', 'availability', '--csv').stdout.splitlines())
-    assert (row['service'], row['interruptions']) == ('app', str(len(kinds)))
-    sample = f'holdfast_availability_interruptions{{service="app",group="web"}} {len(kinds)}\n'
+    assert (row['service'], row['interruptions']) == ('web', str(len(kinds)))
+    sample = f'holdfast_availability_interruptions{{service="web",group="web"}} {len(kinds)}\n'
     assert sample in c.cli('n3', 'availability', 'web', '--since', '1h', '--metrics').stdout
 
 
