@@ -116,7 +116,7 @@ FAULTS = {
     'blink': Fault(blink_client_link, do_nothing, 'clients could not reach group web on'),
     'frozen': Fault(lambda c, o: c.freeze(o), lambda c, o: c.thaw(o), 'did not respond'),
     'moved': Fault(move_group, do_nothing, 'by command'),
-    'restarted': Fault(restart_group, do_nothing, 'by command'),
+    'restarted': Fault(restart_group, do_nothing, 'was stopped for'),
     'stopped': Fault(stop_node, start_node, 'was stopped'),
     'quorum': Fault(break_quorum, restore_quorum, 'quorum was lost'),
 }
