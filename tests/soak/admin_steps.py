@@ -7,6 +7,7 @@ role for a group, so that it keeps its meaning when earlier steps are removed fr
 import random
 import re
 import signal
+import time
 import types
 import typing
 
@@ -754,7 +755,8 @@ FAULTS = {
     'stopped-daemon': stop_daemon,
     'client-cable': lose_clients,
 }
-# For how many seconds a stop continues to hang after the repair. The rigs' stop_timeout is 8 s.
+STOP_TIMEOUT = 8  # seconds, as in the rigs
+# For how many seconds a stop continues to hang after the repair.
 STOP_OVERRUN = {'hangs': 0.7, 'times-out': 9}
 
 
@@ -782,6 +784,11 @@ def end_hanging_stops(s, p):
         s.power_on(p.node)
 
 
+def is_healthy(s):
+    statuses = map(s.rig.status, s.rig.daemons)
+    return all(status and status['verdict']['level'] == 'healthy' for status in statuses)
+
+
 def count_takeovers(s, before):
     for name, old in before.items():
         new = s.ledger.newest[name]
@@ -804,7 +811,7 @@ def count_takeovers(s, before):
 )
 def disrupt(s, p):
     """Injects and repairs one fault, perhaps during a command and with stops that hang."""
-    before, stop = dict(s.ledger.newest), getattr(p, 'stop', None)
+    before, stop, began = dict(s.ledger.newest), getattr(p, 'stop', None), time.monotonic()
     if stop:
         s.rig.path(p.node, HANG_STOP).touch()
     command = hasattr(p, 'during') and start_command(s, p)
@@ -820,6 +827,9 @@ def disrupt(s, p):
     repair(s, p)
     if stop:
         end_hanging_stops(s, p)
+    # On a busy machine, the stop has timed out by now. Holdfast repeats it after 30 s (G15).
+    if stop == 'hangs' and time.monotonic() - began > STOP_TIMEOUT:
+        s.wait_up_to(30, lambda: is_healthy(s))
     if command:
         s.wait('the command to end', lambda: command.poll() is not None)
         s.note(f'    {command.communicate()[0].strip()}')
