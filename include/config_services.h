@@ -40,7 +40,7 @@ bool config_service_has_monitor(const struct config *config, const struct config
 				uint16_t monitor);
 /*
  * Returns what keeps a resource from running on two nodes: "isolation", "watchdog", "fencing",
- * "lease" as for an address, "clone" if it may do so, or "none".
+ * "replication" for a database, "lease" as for an address, "clone" if it may do so, or "none".
  */
 const char *config_name_protection(const struct config *config,
 				   const struct resource_config *resource);

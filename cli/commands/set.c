@@ -185,17 +185,48 @@ static json_t *get_placement(const json_t *status)
 	return placement;
 }
 
+static bool can_take_group(const json_t *node, const json_t *group)
+{
+	const char *name = field_get_string(node, "name");
+	const json_t *unmet;
+
+	field_each (unmet, group, "unmet_prerequisites")
+		if (field_equals(unmet, "node", name))
+			return false;
+	return field_get_bool(node, "can_host") && field_equals(node, "state", "member") &&
+	       field_equals(node, "mode", "online") && !field_get_bool(node, "standby") &&
+	       !field_get_bool(node, "maintenance") &&
+	       !string_array_contains(field_get_array(group, "stale_on"), name);
+}
+
 static json_t *list_usable_nodes(const json_t *status)
 {
-	json_t *names = json_array();
-	const json_t *node;
+	json_t *by_group = json_object();
+	const json_t *group, *node;
 
-	field_each (node, status, "nodes")
-		if (field_get_bool(node, "can_host") && field_equals(node, "state", "member") &&
-		    field_equals(node, "mode", "online") && !field_get_bool(node, "standby") &&
-		    !field_get_bool(node, "maintenance"))
-			(void)json_array_append(names, json_object_get(node, "name"));
-	return names;
+	field_each (group, status, "groups") {
+		json_t *names = json_array();
+
+		/* A group in maintenance mode takes no move. */
+		field_each (node, status, "nodes")
+			if (field_get_bool(group, "managed") && can_take_group(node, group))
+				(void)json_array_append(names, json_object_get(node, "name"));
+		(void)json_object_set_new(by_group, field_get_string(group, "name"), names);
+	}
+	return by_group;
+}
+
+static void describe_side_effects(struct setting_change *change)
+{
+	const json_t *entry;
+
+	field_each (entry, change->edit, "followers")
+		if (find_owner(change->status, json_string_value(entry)))
+			add_effect(change, "group %s will restart with the group that it follows",
+				   json_string_value(entry));
+	field_each (entry, change->edit, "dropped_replicas")
+		add_effect(change, "database %s will no longer have a replica on %s",
+			   field_get_string(entry, "database"), field_get_string(entry, "node"));
 }
 
 /* Some keys, such as failback, make the cluster move a group by itself. */
@@ -232,8 +263,7 @@ static void describe_move(struct setting_change *change, const json_t *move)
 
 	if (!*to) {
 		add_effect(change,
-			   "group %s will stay on %s against the rule, because no other node can "
-			   "take it now",
+			   "group %s will stay on %s against the rule, because it cannot move now",
 			   name, from);
 		return;
 	}
@@ -247,10 +277,6 @@ static void plan_moves(struct setting_change *change)
 	const json_t *move;
 
 	change->placement = get_placement(change->status);
-	field_each (move, change->edit, "followers")
-		if (find_owner(change->status, json_string_value(move)))
-			add_effect(change, "group %s will restart with the group that it follows",
-				   json_string_value(move));
 	predict_automatic_moves(change);
 	if (cli_has_option(change->args, "no-move"))
 		return;
@@ -280,6 +306,22 @@ static const char *find_unsettled_group(const struct setting_change *change, con
 	return NULL;
 }
 
+/* Returns a group that the cluster will move by itself, and that has not left its node; or NULL. */
+static const char *find_unmoved_group(const struct setting_change *change, const json_t *status)
+{
+	const json_t *group;
+
+	field_each (group, status, "groups") {
+		const char *name = field_get_string(group, "name");
+		const char *from = find_owner(change->status, name);
+
+		if (from && field_equals(group, "current", from) &&
+		    !field_equals(change->placement, name, from))
+			return name;
+	}
+	return NULL;
+}
+
 static bool is_any_group_changing(const json_t *status)
 {
 	const json_t *group;
@@ -301,7 +343,8 @@ static const json_t *wait_until_settled(const struct setting_change *change)
 
 	for (bool has_told = false;; has_told = true) {
 		_cleanup_json_ json_t *status = call_get_status(&quiet);
-		const char *name = find_unsettled_group(change, status);
+		const char *name =
+			find_unsettled_group(change, status) ?: find_unmoved_group(change, status);
 
 		if (is_any_group_changing(status))
 			active_at = clock_boottime();
@@ -469,6 +512,7 @@ static enum cli_exit change_keys(struct cli *cli, const struct cli_args *args, b
 	/* A trial runs a program, which a dry run must not do. */
 	if (!cli_has_option(args, "force") && !cli_has_option(args, "dry-run"))
 		run_trials(&change);
+	describe_side_effects(&change);
 	plan_moves(&change);
 	code = config_apply_edit(
 		cli, args,
@@ -480,6 +524,7 @@ static enum cli_exit change_keys(struct cli *cli, const struct cli_args *args, b
 	if (code != CLI_OK)
 		return code;
 	(void)json_object_set(result, "effects", change.effects);
+	(void)fflush(cli->out);
 	if (field_get_bool(result, "applied") && !finish_change(&change, result))
 		code = CLI_FAILED;
 	if (cli->json)

@@ -95,6 +95,27 @@ static json_t *list_followers(const struct config *from, const struct config *to
 	return names;
 }
 
+/* The nodes of a database's group are those of its replicas. */
+static json_t *list_dropped_replicas(const struct config *from, const struct config *to)
+{
+	json_t *replicas = json_array();
+
+	for (uint8_t d = 0; d < from->n_databases; d++) {
+		const struct resource_config *database =
+			&from->resources[from->databases[d].resource];
+		const struct group_config *old = &from->groups[database->group];
+		const struct group_config *next = &to->groups[database->group];
+
+		for (uint8_t i = 0; i < old->n_nodes; i++)
+			if (!memchr(next->nodes, old->nodes[i], next->n_nodes))
+				(void)json_array_append_new(
+					replicas,
+					json_pack("{s:s, s:s}", "database", database->name, "node",
+						  from->nodes[old->nodes[i]].name));
+	}
+	return replicas;
+}
+
 /* Adds {group, unit, from, to} for each unit of the group of a floating IP that is replaced. */
 static void add_changed_address(const struct config *from, const struct config *to,
 				const struct resource_config *old, json_t *addresses)
@@ -118,7 +139,8 @@ static void add_changed_address(const struct config *from, const struct config *
 
 /*
  * "assignments" has {key, value}, where a null value removes the key. Replies with the new "text",
- * the "followers" that it interrupts, and the "checks" and "addresses" that the command must try.
+ * the "followers" that it interrupts, the "dropped_replicas", and the "checks" and "addresses" that
+ * the command must try.
  */
 static json_t *edit_keys(const json_t *input, const struct config *active)
 {
@@ -140,7 +162,8 @@ static json_t *edit_keys(const json_t *input, const struct config *active)
 	addresses = json_array();
 	for (uint16_t r = 0; r < active->n_resources; r++)
 		add_changed_address(active, next, &active->resources[r], addresses);
-	reply = json_pack("{s:s, s:o, s:o, s:o}", "text", text, "followers",
+	reply = json_pack("{s:s, s:o, s:o, s:o, s:o}", "text", text, "dropped_replicas",
+			  list_dropped_replicas(active, next), "followers",
 			  list_followers(active, next), "checks", list_changed_checks(active, next),
 			  "addresses", addresses);
 	config_free(next);
@@ -164,9 +187,20 @@ static void read_placement(const struct config *config, const json_t *nodes_by_g
 struct move_plan {
 	const struct config *active, *next;
 	uint8_t before[GROUPS_MAX], after[GROUPS_MAX];
-	node_mask usable;
+	const json_t *usable; /* for each group, the nodes that can take it */
 	json_t *moves;
 };
+
+static node_mask read_usable_nodes(const struct move_plan *plan, uint16_t group)
+{
+	const json_t *names = field_get_array(plan->usable, plan->next->groups[group].name);
+	node_mask usable = 0;
+
+	for (uint8_t n = 0; n < plan->next->n_nodes; n++)
+		if (string_array_contains(names, plan->next->nodes[n].name))
+			usable |= node_bit(n);
+	return usable;
+}
 
 /* A rule that was violated before is no reason to interrupt a service for an unrelated change. */
 static void plan_move(struct move_plan *plan, uint16_t group)
@@ -180,7 +214,7 @@ static void plan_move(struct move_plan *plan, uint16_t group)
 	if (now.kind == VIOLATION_NONE || (now.kind == old.kind && now.other == old.other))
 		return;
 	memcpy(origin, plan->after, sizeof origin);
-	node = config_plan_correction(config, plan->after, group, plan->usable);
+	node = config_plan_correction(config, plan->after, group, read_usable_nodes(plan, group));
 	along = json_array();
 	for (uint16_t g = 0; g < config->n_groups; g++)
 		if (g != group && origin[g] != plan->after[g])
@@ -193,8 +227,8 @@ static void plan_move(struct move_plan *plan, uint16_t group)
 
 /*
  * "before" and "after" map the running groups to their nodes, now and after the moves that the text
- * "new_text" causes by itself. "usable" lists the nodes that can take groups. Replies with "moves":
- * {group, from, to, along}, where `to` is null if no node can end the violation.
+ * "new_text" causes by itself. "usable" has the nodes that can take each group. Replies with
+ * "moves": {group, from, to, along}, where `to` is null if no node can end the violation.
  */
 static json_t *plan_moves(const json_t *input, const struct config *active)
 {
@@ -204,9 +238,7 @@ static json_t *plan_moves(const json_t *input, const struct config *active)
 
 	read_placement(active, field_get_object(input, "before"), plan.before);
 	read_placement(next, field_get_object(input, "after"), plan.after);
-	for (uint8_t n = 0; n < next->n_nodes; n++)
-		if (string_array_contains(field_get_array(input, "usable"), next->nodes[n].name))
-			plan.usable |= node_bit(n);
+	plan.usable = field_get_object(input, "usable");
 	/* Of two groups that must part, the one that the command names moves. */
 	if (named < next->n_groups)
 		plan_move(&plan, named);

@@ -167,8 +167,10 @@ bool config_service_has_monitor(const struct config *config, const struct config
 const char *config_name_protection(const struct config *config,
 				   const struct resource_config *resource)
 {
-	if (resource->everywhere)
+	if (resource_is_plain_clone(resource))
 		return "clone";
+	if (resource->type->database) /* A former primary cannot acknowledge commits (U21). */
+		return "replication";
 	if (config_is_group_unenforced(config, resource->group) || config_count_nodes(config) == 1)
 		return "none";
 	if (config_group_needs_watchdog(config, resource->group))

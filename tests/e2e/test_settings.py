@@ -5,6 +5,7 @@ import json
 import pytest
 
 from machines import CONFIG, Machines
+from postgres_cluster import Databases
 from test_guides import WITNESSED, place
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
@@ -147,3 +148,16 @@ def test_failback_is_predicted(c):
     c.wait_healthy()
     assert 'web will move from n2 to n1' in c.run('n2', 'holdfast set app failback=auto --yes')
     c.wait_group('n2', 'web', current=['n1'])
+
+
+def test_ban_of_a_database_names_its_replica(use_cluster):
+    c = use_cluster(Databases(witnesses=[]))
+    c.PAIR = tuple(c.names)
+    c.set_up().create('--standby', 'n2,n3')
+    (service,) = json.loads(c.cli('n2', 'service', 'list', '--json').stdout)['services']
+    assert service['protection'] == 'replication' and service['data']
+    before = c.postmaster('n1')
+    refused = c.cli('n2', 'set', 'db', 'ban=n1', '--yes', check=False)
+    assert refused.returncode == 1 and 'Move the group first' in refused.stderr
+    assert 'no longer have a replica on n3' in c.cli('n2', 'set', 'db', 'ban=n3', '--yes').stdout
+    assert c.postmaster('n1') == before
