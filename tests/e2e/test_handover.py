@@ -122,3 +122,16 @@ def test_current_data_return_from_a_shared_disk(c):
     c.run('n1', 'echo newer >/srv/app/row')
     c.run('n1', f'{ADD} --isolate --yes --disk {DISK} --from n1', status=1)
     c.run('n1', 'grep newer /srv/app/row')
+
+
+def test_clone_continues_only_on_the_node_with_the_address(c):
+    """The unit has no section [Install], so `systemctl enable` alone would not start it at boot."""
+    unit = '[Service]\nExecStart=systemd-socket-activate -l 3306 -a /bin/true\n'
+    c.write_on_hosts('/etc/systemd/system/app.service', unit)
+    c.run('n1', f'{ADD} --clone --check none --yes')
+    c.run('n3', 'holdfast group move app n1 --wait')
+    assert 'will be restarted' in c.run('n1', LEAVE)
+    c.run('n1', 'systemctl is-active app; systemctl show -P WantedBy app | grep multi-user')
+    c.run('n2', '! systemctl is-active app')
+    c.wait_for('client', ': </dev/tcp/10.0.0.100/3306')
+    c.wait_healthy()
