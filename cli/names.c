@@ -76,7 +76,8 @@ static const char *get_only_name(const json_t *service, const char *field)
 	return json_string_value(json_array_size(value) == 1 ? json_array_get(value, 0) : value);
 }
 
-const char *cli_suggest_name(const json_t *status, const char *placeholder, const char *name)
+/* The result is never freed. */
+static const char *suggest_name(const json_t *status, const char *placeholder, const char *name)
 {
 	const struct name_kind *kind = find_kind(placeholder);
 	struct nearest_name nearest = {.typed = name};
@@ -108,7 +109,7 @@ static const char *resolve_name(struct resolver *r, const struct name_kind *kind
 	found = get_only_name(service, kind->field);
 	if (!found) {
 		if (!r->cli->meant_name)
-			r->cli->meant_name = cli_suggest_name(r->status, kind->placeholder, name);
+			r->cli->meant_name = suggest_name(r->status, kind->placeholder, name);
 		return name;
 	}
 	if (field_get_bool(service, "shares_group") && strncmp(kind->placeholder, "GROUP", 5) == 0)
@@ -156,12 +157,15 @@ void cli_resolve_names(struct cli *cli, const struct cli_command *command, struc
 	const char *placeholder = command->arguments;
 	struct resolver r = {.cli = cli};
 
-	/* The first three find their objects themselves, and fencing must not wait for a status. */
+	/* The first two find their objects themselves, and fencing must not wait for a status. */
 	if (cli_command_matches(command, "set", NULL) ||
 	    cli_command_matches(command, "unset", NULL) ||
-	    cli_command_matches(command, "service", NULL) ||
 	    cli_command_matches(command, "fence", NULL))
 		return;
+	/* These commands take a service, although some call it a unit. */
+	if (cli_command_matches(command, "service", NULL) &&
+	    !cli_command_matches(command, "service", "add"))
+		placeholder = "SERVICE";
 	for (size_t i = 0; i < CLI_ARGS_MAX && args->arg[i]; i++) {
 		resolve_value(&r, placeholder, &args->arg[i]);
 		placeholder = cli_skip_placeholder(placeholder);

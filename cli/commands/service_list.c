@@ -25,7 +25,6 @@ static const json_t *require_service(struct cli *cli, const json_t *status, cons
 
 	if (service)
 		return service;
-	cli->meant_name = cli_suggest_name(status, "SERVICE", name);
 	cli_fail_exit(cli, CLI_FAILED, "NoSuchService",
 		      "there is no service '%s'. To list them: holdfast service list", name);
 }

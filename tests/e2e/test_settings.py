@@ -58,8 +58,8 @@ def test_names_checks_and_addresses(c):
     for command in 'status app', 'group is-active app', 'resource list app', 'monitor list app':
         c.run('n1', f'holdfast {command}')
     assert 'web ' in c.run('n1', 'holdfast simulate --move app@n2')
-    for command in 'group move apq', 'resource restart apq', 'status apq', 'service restart apq':
-        assert "Did you mean 'app'?" in c.run('n1', f'holdfast {command}', status=1)
+    for command in 'group move', 'resource restart', 'status', 'service restart', 'service remove':
+        assert "Did you mean 'app'?" in c.run('n1', f'holdfast {command} apq', status=1)
     assert c.run('n1', 'holdfast __complete set app failb').startswith('failback=')
     assert c.run('n1', 'holdfast __complete set app failback = a').split() == ['auto']
     started = invocation(c, 'app')
