@@ -61,7 +61,7 @@ static const char *name_of(const struct pass *p, enum event_name_kind kind, uint
 
 static void copy_name(char to[NAME_SIZE], const char *name)
 {
-	(void)snprintf(to, NAME_SIZE, "%s", name);
+	(void)snprintf(to, NAME_SIZE, "%.*s", NAME_SIZE - 1, name);
 }
 
 static const char *find_in_list(const char *list, const char *name)
