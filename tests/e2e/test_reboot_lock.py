@@ -10,6 +10,7 @@ import pytest
 
 from lib import BIN, TOP, check, report
 from test_groups import ServiceCluster, group_config, check_rejected
+from test_voters import shut_down
 
 pytestmark = pytest.mark.netns
 
@@ -108,7 +109,8 @@ def check_lock_release(c):
     check('node n2 was stopped or is rebooting, and has not' in output, output)
     c.cli('n3', 'may', 'reboot', 'n2', '--release')
     c.wait('nobody to have it', lambda: not lock_holders(c, 'n1'))
-    output = c.cli('n1', 'may', 'reboot', check=False).stdout
-    # The reboot is still denied, because it would leave only one node.
-    check('n2 was stopped or is' not in output and 'will stop' in output, output)
+    # The last node can serve alone, because n1 gives up its vote when it leaves (V13).
+    output = c.cli('n1', 'may', 'reboot', '--wait').stdout
+    shut_down(c, 'n1')
+    c.wait_group('n3', 'app', current=['n3'])
     return output.strip().replace('\n', ': ')
