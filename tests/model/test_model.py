@@ -33,6 +33,7 @@ MODELS = {
     'n_': 'voters.pml',
     'm_': 'manual.pml',
     'y_': 'witness.pml',
+    'j_': 'margin.pml',
 }
 
 # Maps the name of each model configuration to its preprocessor definitions. HOSTS is the mask of
@@ -100,6 +101,8 @@ CONFIGURATIONS = {
     'y_loss': 'LOSES=1 OFFERS=2',
     'y_reset': 'LOSES=1 RESET LATE OFFERS=2',
     'y_config': 'CONFIG',
+    'j_longer': '',
+    'j_shorter': 'SHORTER',
 }
 # Configurations with larger bounds, which are checked only with FULL=1. They need up to 7 GB each.
 FULL_CONFIGURATIONS = {
@@ -270,6 +273,10 @@ MUTANTS = {
     'w_old_reading': 'PARK',
     'w_parked_stopped': 'PARK',
     'w_parks_volatile': 'PARK FORGET HANG WATCHDOG',
+    'j_lease_suffices': '',
+    'j_early_end': 'SHORTER',
+    'j_old_grants': '',
+    'j_still_needed': 'SHORTER',
     'x_rejoin': '',
     'x_no_lease': '',
     'x_old_lease': '',

@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * Spin model of a change of the lease margin that covers watchdogs (docs/design/protocol.md, J11).
+ * Nodes 0 and 1 grant leases to the owner, whose service ends only when its watchdog fires.
+ * README.md describes the scope and the bounds of the model.
+ *
+ * -DMUTANT_X breaks one rule; test_model.py expects spin to find a violation then.
+ */
+#define OWNER 2
+#define LEASE 2
+#ifdef SHORTER
+#define MARGIN(i) (switched[i] -> 1 : 5)
+#else
+#define MARGIN(i) (switched[i] -> 5 : 1)
+#endif
+#define MAX(a,b) (a > b -> a : b)
+#define DOWN(x)	 x = (x > 0 -> x - 1 : 0)
+
+bit knows[3];	 /* the record that announces the change is on the node's disk */
+bit switched[3]; /* the node uses the new configuration */
+bit over[2];	 /* the node has the record that ends the change */
+byte wait[2];	 /* time until the node's grants count as expired (L4) */
+bit excluded;	 /* nodes 0 and 1 have installed a view without the owner */
+
+byte lease;	 /* the rest of the owner's lease */
+byte timer;	 /* time until the watchdog resets the owner */
+bit runs, hangs, confirmed_off;
+
+#ifdef MUTANT_LEASE_SUFFICES
+#define NEEDS_OFF(i) false
+#else
+#define NEEDS_OFF(i) (knows[i] && !over[i])
+#endif
+#ifdef MUTANT_EARLY_END
+#define OWNER_IS_DONE true
+#else
+#define OWNER_IS_DONE (excluded -> confirmed_off : switched[OWNER])
+#endif
+/* The margin shrinks only with the last service that needs it, which is stopped first (C4). */
+#if defined(SHORTER) && !defined(MUTANT_STILL_NEEDED)
+#define MAY_RUN	   !switched[OWNER]
+#define MAY_SWITCH !runs
+#else
+#define MAY_RUN	   true
+#define MAY_SWITCH true
+#endif
+#define ALL_KNOW (knows[0] && knows[1] && (knows[OWNER] || excluded))
+
+/* The owner feeds its watchdog until its lease ends, and only a feeding sets a timeout (W2). */
+#define FEED timer = (lease -> lease + MARGIN(OWNER) : timer)
+
+inline switch_grantor(i)
+{
+	switched[i] = 1;
+#ifndef MUTANT_OLD_GRANTS
+	wait[i] = MAX(wait[i], LEASE + MARGIN(i))
+#endif
+}
+
+#define GRANTOR(i)                                                                             \
+	:: d_step { !excluded && !hangs -> lease = LEASE; FEED;                                \
+		wait[i] = MAX(wait[i], LEASE + MARGIN(i)); printf("%d grants\n", i) }          \
+	:: d_step { !knows[i] && (!excluded || knows[1 - i]) -> knows[i] = 1;                  \
+		printf("%d learns of the change\n", i) }                                       \
+	:: d_step { !switched[i] && ALL_KNOW -> switch_grantor(i); printf("%d switches\n", i) }\
+	:: d_step { !over[i] && (over[1 - i] || (switched[0] && switched[1] && OWNER_IS_DONE)) \
+		-> over[i] = 1; printf("the change is over for %d\n", i) }                     \
+	:: d_step { wait[i] = LEASE + MARGIN(i); printf("%d restarts (L5)\n", i) }
+
+/* The members of a view have the same margin (D4), and a takeover waits for their records. */
+#define AGREE (switched[0] == switched[1] && knows[0] == knows[1])
+
+active proctype cluster()
+{
+end:	do
+	GRANTOR(0) GRANTOR(1)
+	:: d_step { DOWN(wait[0]); DOWN(wait[1]); DOWN(lease); DOWN(timer);
+		runs = (timer -> runs : 0); printf("time passes\n") }
+	:: d_step { !runs && !hangs && lease && MAY_RUN -> runs = 1; printf("the service starts\n") }
+	:: d_step { runs && !hangs -> runs = 0; printf("the service stops\n") }
+	:: d_step { !hangs -> hangs = 1; printf("the owner hangs\n") }
+	:: d_step { !knows[OWNER] && !hangs && !excluded -> knows[OWNER] = 1;
+		printf("the owner learns of the change\n") }
+	:: d_step { !switched[OWNER] && !hangs && knows[0] && knows[1] && knows[OWNER] &&
+		MAY_SWITCH -> switched[OWNER] = 1; FEED; printf("the owner switches\n") }
+	:: d_step { !excluded && switched[0] == switched[1] -> excluded = 1;
+		printf("a view without the owner is installed\n") }
+	:: d_step { excluded && !confirmed_off -> confirmed_off = 1; runs = 0; hangs = 1;
+		printf("the owner is switched off\n") }
+	:: d_step { excluded && AGREE && (confirmed_off || (!NEEDS_OFF(0) && !wait[0] && !wait[1]))
+		-> printf("node 0 takes over\n"); assert(!runs) }
+	od
+}
