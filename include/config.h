@@ -216,7 +216,7 @@ struct fencing_config {
 	unsigned int line; /* line of the section in the file, or 0 if it is absent */
 };
 
-/* The section agent.watchdog. `device` is NULL if there is no watchdog. */
+/* The settings of a watchdog. `device` is NULL if there is no watchdog. */
 struct watchdog_config {
 	char *device;
 	uint64_t timeout_us;
@@ -410,7 +410,7 @@ struct timing_config {
 	uint64_t detection_us;
 };
 
-#define CONFIG_CLUSTER_KEYS_MAX 24
+#define CONFIG_CLUSTER_KEYS_MAX 32
 #define CONFIG_ARBITERS_MAX	4
 
 struct config {
@@ -434,6 +434,9 @@ struct config {
 	uint8_t n_exclusions;
 	struct exclusion_config exclusions[EXCLUSIONS_MAX];
 	struct fencing_config fencing;
+	/* The section agent.watchdog, and the keys of the cluster section that all nodes share. */
+	struct watchdog_config agent_watchdog, cluster_watchdog;
+	/* The watchdog that results from both. It borrows its `device` from one of them. */
 	struct watchdog_config watchdog;
 	struct quorum_disk_config quorum_disk;
 	struct storage_config storage;
@@ -693,6 +696,13 @@ bool config_watchdog_enforces(const struct config *config);
  * must then agree on lease_margin.
  */
 bool config_relies_on_watchdogs(const struct config *config);
+/*
+ * Returns whether the two configurations differ in what a takeover waits for: in the mode (J9), or
+ * in a margin that covers watchdogs (J11).
+ */
+bool config_changes_takeover(const struct config *from, const struct config *to);
+/* Returns the device that this node opens, or NULL. A witness ignores the cluster's watchdog. */
+const char *config_get_watchdog_device(const struct config *config, uint8_t node);
 /*
  * Returns whether the group would need neither a watchdog nor fencing if all its services had
  * isolate_on_quorum_loss (rule K18).

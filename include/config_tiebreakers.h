@@ -17,7 +17,12 @@
  */
 #define ARBITER_PING_GAP_US (40 * USEC_PER_MSEC)
 
-enum config_tiebreaker { TIEBREAKER_ARBITER = 1, TIEBREAKER_ETCD = 2, TIEBREAKER_DISK = 4 };
+enum config_tiebreaker {
+	TIEBREAKER_ARBITER = 1,
+	TIEBREAKER_ETCD = 2,
+	TIEBREAKER_DISK = 4,
+	TIEBREAKER_WATCHDOG = 8, /* It breaks no tie, but is tested at the same time (W7). */
+};
 /* Returns a mask of enum config_tiebreaker: the tiebreakers that `to` adds or changes. */
 unsigned int config_changed_tiebreakers(const struct config *from, const struct config *to);
 /*

@@ -286,6 +286,8 @@ static void migrate_peer_records(const struct core *old, struct core *c,
 			p->volumes[v] =
 				(struct volume_observed){.report_seq = p->volumes[v].report_seq};
 	p->observed_digest_stale = true;
+	if (!is_self(c, n) && p->verified)
+		p->mismatch = p->header.safety_hash != cfg->safety_hash;
 	p->config_differs = p->verified && p->header.config_hash != cfg->config_hash;
 	p->objects_differ = p->verified && p->header.objects_hash != cfg->objects_hash;
 	p->config_since = p->objects_differ_since = c->now;
@@ -367,6 +369,23 @@ static void migrate_core_state(const struct core *old, struct core *c, const str
 	memset(&c->heartbeat.out, 0, sizeof c->heartbeat.out);
 }
 
+/*
+ * Applies the new wait for a lease to expire to the grants that were already made, because that
+ * wait may now have to cover a watchdog (J9, J11).
+ */
+static void extend_grants(const struct core *old, struct core *c)
+{
+	ha_time until = ha_time_add(c->now, lease_expiry_wait_us(c, c->lease.longest_us));
+	/* The safety hash contains the margin only while the margin covers watchdogs (W3). */
+	bool waits_longer = c->cfg.lease_margin_us > old->cfg.lease_margin_us &&
+			    c->cfg.safety_hash != old->cfg.safety_hash;
+
+	if (!waits_longer && old->cfg.takeover == c->cfg.takeover)
+		return;
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		c->peers[n].grant_expiry = ha_time_max(c->peers[n].grant_expiry, until);
+}
+
 int core_check_member_change(const struct core *c, const struct core_config *config)
 {
 	int r = has_same_membership(c, config) ? 0 : member_change_validate(c, config);
@@ -408,6 +427,7 @@ int core_reconfigure(const struct core *old, const struct core_config *config, s
 	c->reconfig.applied_epoch = local_hb(c)->promised;
 	if (changes_members)
 		member_change_migrate_state(old, c);
+	extend_grants(old, c);
 	migrate_core_state(old, c, map);
 	site_after_reconfigure(c, &old->cfg);
 	*ret = TAKE_PTR(c);

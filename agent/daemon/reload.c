@@ -176,8 +176,7 @@ static void reload_by_hot_restart(struct agent *agent, ha_time now)
 						   : strerror(-r));
 		return;
 	}
-	log_notice(
-		"holdfastd is restarting because nodes or links have changed in the configuration");
+	log_notice("holdfastd is restarting because the nodes, links or watchdog have changed");
 	agent->ctx.publish_events(&agent->ctx);
 	switch_to_new_core(agent, &prepared);
 	hot_restart_exit(agent->hot_restart);

@@ -120,7 +120,7 @@ static int open_netlink(struct agent *agent)
 	agent->bpf.net = agent->prereqs.net = agent->prereqs.conflicts.net = agent->net;
 	agent->config_txn->net = agent->net;
 	agent->prereqs.scan.net = agent->net;
-	agent->config_txn->watchdog_error = agent->watchdog.error;
+	agent->config_txn->watchdog = &agent->watchdog;
 	if (r < 0)
 		log_err("cannot open netlink for floating IPs: %s", strerror(-r));
 	else

@@ -138,8 +138,8 @@ static bool has_refused_ebpf(const struct service *s, const char *node)
 	return field_equals(field_get_object(call_get_status(&target), "ebpf"), "state", "refused");
 }
 
-static void check_best_effort_isolation(struct service *s, const char *node,
-					const struct unit_state *state, const char *leak)
+static void check_optional_isolation(struct service *s, const char *node,
+				     const struct unit_state *state, const char *leak)
 {
 	const char *launcher;
 
@@ -170,8 +170,8 @@ static void check_unit(struct service *s, const char *node, const char *unit,
 	else if (strcmp(state->load_state, "loaded") != 0)
 		add_problem(s, node, "%s cannot be loaded (%s)", unit, state->load_state);
 	check_launchers(s, node, unit, state);
-	if (s->plan.best_effort)
-		check_best_effort_isolation(s, node, state, leak);
+	if (service_can_forgo_isolation(s))
+		check_optional_isolation(s, node, state, leak);
 	else if (s->plan.isolated && *leak)
 		add_problem(s, node, "%s cannot be isolated: %s. " SERVICE_OTHER_PROTECTION, unit,
 			    leak);

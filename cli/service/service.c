@@ -18,11 +18,10 @@
 
 #define START_TIMEOUT_US (300 * USEC_PER_SEC)
 
-#define ISOLATION_LIMITS                                                                           \
-	"Isolation makes the kernel block the service's network traffic when its node loses\n"     \
-	"quorum. It does not cover work that other programs do for the service, such as a\n"       \
-	"container engine or a relay behind a Unix socket, or a virtual machine that is paused.\n" \
-	"See \"Isolation\" in the manual's guarantees.\n"
+#define ISOLATION_LIMITS                                                                       \
+	"This isolation does not cover a virtual machine that is paused, or work that other\n" \
+	"programs do for the service, such as a relay behind a Unix socket. For the latter,\n" \
+	"add --no-isolate. See \"Isolation\" in the manual's guarantees.\n"
 
 #define BEST_EFFORT_NOTE                                                                  \
 	"It is also isolated, so that it can continue after a network outage. If other\n" \
@@ -157,23 +156,20 @@ static json_t *describe_addition(const struct service *s, const char *node)
 }
 
 /*
- * Asks for consent if the cluster can protect the service only in a way that was not requested.
+ * Asks for consent if the service must become a clone, and refuses if it can have no protection.
  * --yes does not answer this question, because it needs knowledge of the service.
  */
 static void offer_protection(const struct service *s, const struct cli_args *args)
 {
 	struct cli *cli = s->cli;
 
-	if (s->plan.needs_isolation) {
-		text_printf(cli->err, "The cluster has neither fencing nor watchdogs.\n");
-		if (cli_has_option(args, "no-isolate"))
-			cli_fail_exit(
-				cli, CLI_FAILED, "NotChanged",
-				"nothing was changed, because only isolation could protect %s",
-				s->unit);
-		fputs(ISOLATION_LIMITS, cli->err);
-		confirm_prompt(cli, "--isolate", "Protect the service by isolation");
-	} else if (s->plan.needs_clone) {
+	if (s->plan.needs_isolation && cli_has_option(args, "no-isolate"))
+		cli_fail_exit(
+			cli, CLI_FAILED, "NotChanged",
+			"nothing was changed, because only isolation could protect %s. Set up "
+			"fencing, or run: holdfast set cluster watchdog=true",
+			s->unit);
+	if (s->plan.needs_clone) {
 		fputs(CLONE_OFFER, cli->err);
 		confirm_prompt(cli, "--clone", "Run the service on both nodes");
 	}
@@ -181,18 +177,12 @@ static void offer_protection(const struct service *s, const struct cli_args *arg
 
 static void print_plan(const struct service *s, FILE *out)
 {
-	static const char *const texts[][2] = {
-		{"isolation", "the kernel blocks its network traffic when its node loses quorum"},
-		{"watchdog", "the watchdog resets a node that cannot stop it in time"},
-		{"fencing", "a failed node is fenced before another node starts it"},
-		{"clone", "none is needed; it runs on all nodes, and only the address moves"},
-		{"none", "none; nothing prevents a second instance"}};
 	bool clone = service_is_clone(s);
 	const char *shared, *timer;
 
-	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
-		if (strcmp(s->plan.protection, texts[i][0]) == 0)
-			text_printf(out, "Protection of %s: %s.\n", s->unit, texts[i][1]);
+	service_print_protection(s, out);
+	if (s->plan.prefers_isolation || s->plan.needs_isolation)
+		fputs(ISOLATION_LIMITS, out);
 	if (s->plan.best_effort && !s->plan.is_protected)
 		fputs(BEST_EFFORT_NOTE, out);
 	if (s->request.read_only_shares)
@@ -281,6 +271,7 @@ static void read_add_options(struct service *s, const struct cli_args *args)
 	s->request.mount_point = s->mount_point ?: "";
 	s->request.isolate = isolate;
 	s->request.clone = clone;
+	s->request.no_restart = s->declines_restart;
 	s->request.manual_mode = cli_has_option(args, "manual-mode");
 	if (cli_has_option(args, "check"))
 		read_check_option(s, cli_option_value(args, "check"));

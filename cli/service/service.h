@@ -16,7 +16,8 @@
 #define SERVICE_UNIT_SIZE 256
 #define SERVICE_LINE_SIZE 600
 
-#define SERVICE_OTHER_PROTECTION "Set up fencing or watchdogs, and leave out --isolate"
+#define SERVICE_OTHER_PROTECTION \
+	"Enable the watchdog with 'holdfast set cluster watchdog=true', and do not pass --isolate"
 
 /* One unit on one node. */
 struct instance {
@@ -109,7 +110,10 @@ void service_make_plan(struct service *s, const char *subcommand);
 const char *service_find_resource(const struct service *s, const char *unit);
 /* Returns whether the plan relies on isolation, as opposed to having it only for parking (K26). */
 bool service_relies_on_isolation(const struct service *s);
-/* Leaves best-effort isolation out of all later plans. Only the first reason is kept. */
+/* Returns whether the plan has isolation, but the service could be added without it. */
+bool service_can_forgo_isolation(const struct service *s);
+void service_print_protection(const struct service *s, FILE *out);
+/* Leaves optional isolation out of all later plans. Only the first reason is kept. */
 void service_forgo_isolation(struct service *s, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 /*

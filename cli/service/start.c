@@ -172,7 +172,7 @@ static bool is_service_sound(struct service *s, json_int_t since)
 			break;
 		(void)poll(NULL, 0, POLL_MS);
 	}
-	if (s->plan.best_effort)
+	if (service_can_forgo_isolation(s))
 		service_forgo_isolation(s, "it cannot be isolated: %.100s", leak);
 	return fail(s, "%s cannot be isolated: %.100s. " SERVICE_OTHER_PROTECTION, s->unit, leak);
 }
@@ -389,24 +389,38 @@ static bool follow_start(struct service *s, json_int_t since)
 
 /* ---- the end ---- */
 
-static bool print_journal(const struct service *s, const char *node, const char *unit)
+static struct journal_excerpt read_journal(const struct service *s, const char *node,
+					   const char *unit)
 {
 	json_int_t seconds = (json_int_t)(ha_time_since(clock_boottime(), s->began) / USEC_PER_SEC);
 	json_t *input = message_json(journal_request, .seconds = seconds + 1);
-	const struct journal_excerpt journal =
-		message_decode(journal_excerpt, service_run_step(s, node, unit, "journal", input));
+
+	return message_decode(journal_excerpt, service_run_step(s, node, unit, "journal", input));
+}
+
+/* Whether the unit was refused a kind of socket, as an isolated unit is for packet sockets. */
+static bool mentions_refused_socket(struct journal_excerpt journal)
+{
 	const char *line;
-	bool lacks_family = false;
+
+	each_string (line, journal.lines)
+		if (strstr(line, strerror(EAFNOSUPPORT)))
+			return true;
+	return false;
+}
+
+static bool print_journal(const struct service *s, const char *node, const char *unit)
+{
+	const struct journal_excerpt journal = read_journal(s, node, unit);
+	const char *line;
 
 	if (!json_array_size(journal.lines))
 		return false;
 	text_printf(s->cli->err, "The journal of %s on %s (result: %s):\n", unit, node,
 		    journal.result);
-	each_string (line, journal.lines) {
+	each_string (line, journal.lines)
 		text_printf(s->cli->err, "  %s\n", line);
-		lacks_family |= strstr(line, strerror(EAFNOSUPPORT)) != NULL;
-	}
-	if (lacks_family && service_relies_on_isolation(s))
+	if (mentions_refused_socket(journal) && service_relies_on_isolation(s))
 		fputs("An isolated unit cannot use packet sockets. " SERVICE_OTHER_PROTECTION ".\n",
 		      s->cli->err);
 	return true;
@@ -614,13 +628,27 @@ static bool add_and_start(struct service *s)
 	return apply_addition(s) && follow_start(s, since);
 }
 
+static void forgo_isolation_if_socket_refused(struct service *s)
+{
+	const char *node;
+
+	each_item (entry, s->resolved.units)
+		each_string (node, s->plan.nodes)
+			if (mentions_refused_socket(read_journal(s, node, entry->unit)))
+				service_forgo_isolation(s, "it needs a packet socket");
+}
+
 /*
- * Repeats an addition that has failed only for a leak in its best-effort isolation. Keeping the
+ * Repeats an addition that has failed only because of isolation that was optional. Keeping the
  * filter would gain nothing, and would take the network from the service's stop (K26).
  */
 static bool retry_without_isolation(struct service *s)
 {
-	if (!s->plan.best_effort || !*s->request.not_isolated_because || service_is_interrupted(s))
+	if (!service_can_forgo_isolation(s) || !s->new_text || service_is_interrupted(s))
+		return false;
+	if (s->plan.prefers_isolation)
+		forgo_isolation_if_socket_refused(s);
+	if (!*s->request.not_isolated_because)
 		return false;
 	text_printf(s->cli->err, "%s must be restarted without isolation, because %s.\n", s->unit,
 		    s->request.not_isolated_because);
@@ -628,6 +656,7 @@ static bool retry_without_isolation(struct service *s)
 	s->new_text = s->running_on = s->node = NULL;
 	s->old_text = config_fetch_text(s->cli);
 	service_make_plan(s, "add-service");
+	service_print_protection(s, cli_progress_stream(s->cli));
 	return add_and_start(s);
 }
 

@@ -123,6 +123,25 @@ bool service_relies_on_isolation(const struct service *s)
 	return s->plan.isolated && !s->plan.best_effort;
 }
 
+bool service_can_forgo_isolation(const struct service *s)
+{
+	return s->plan.best_effort || s->plan.prefers_isolation;
+}
+
+void service_print_protection(const struct service *s, FILE *out)
+{
+	static const char *const texts[][2] = {
+		{"isolation", "the kernel blocks its network traffic when its node loses quorum"},
+		{"watchdog", "the watchdog resets a node that cannot stop it in time"},
+		{"fencing", "a failed node is fenced before another node starts it"},
+		{"clone", "none is needed; it runs on all nodes, and only the address moves"},
+		{"none", "none; nothing prevents a second instance"}};
+
+	for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+		if (strcmp(s->plan.protection, texts[i][0]) == 0)
+			text_printf(out, "Protection of %s: %s.\n", s->unit, texts[i][1]);
+}
+
 void service_forgo_isolation(struct service *s, const char *format, ...)
 {
 	char reason[SERVICE_LINE_SIZE];

@@ -17,8 +17,8 @@ every node, apply the settings named here, and run the command on one node with 
 IP. [A systemd service](service.md) explains the command, which also accepts applications that are
 not listed.
 
-The commands assume a cluster with [fencing](fencing.md) or watchdogs. In a cluster with only a
-witness, add `--isolate`.
+An application that cannot be isolated needs [fencing](fencing.md) or
+[the watchdog](service.md#enable-the-watchdog).
 
 If the application has data, the command first refuses, and names the options that move the data
 to a [shared disk or a volume](service.md#data). It also finds directories that are not listed

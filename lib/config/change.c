@@ -298,6 +298,26 @@ static bool waits_equally_for_watchdogs(const struct config *from, const struct 
 	       from->timing.lease_margin_us == to->timing.lease_margin_us;
 }
 
+/*
+ * Returns whether the margin for watchdogs can change while groups run (rule J11). It cannot shrink
+ * while a group needs it, because a node without a lease keeps the former timeout of its device.
+ * The margin also covers the site lease, and the other site takes no part in the change.
+ */
+static bool can_change_margin_online(const struct config *from, const struct config *to)
+{
+	if (from->site.etcd || to->site.etcd)
+		return false;
+	return !config_relies_on_watchdogs(to) ||
+	       to->timing.lease_margin_us >= from->timing.lease_margin_us;
+}
+
+static bool changes_cluster_watchdog(const struct config *from, const struct config *to)
+{
+	return !strings_equal(from->cluster_watchdog.device, to->cluster_watchdog.device) ||
+	       (to->cluster_watchdog.device &&
+		from->watchdog.timeout_us != to->watchdog.timeout_us);
+}
+
 char *config_list_restart_reasons(const struct config *from, const struct config *to,
 				  bool hot_restart)
 {
@@ -326,8 +346,12 @@ char *config_list_restart_reasons(const struct config *from, const struct config
 	 * never wait for a watchdog (docs/design/protocol.md, J9).
 	 */
 	if (!takeover && changes_use_of_watchdogs(from, to) &&
-	    !(hot_restart && waits_equally_for_watchdogs(from, to)))
+	    !(hot_restart &&
+	      (waits_equally_for_watchdogs(from, to) || can_change_margin_online(from, to))))
 		(void)fputs("use of watchdogs, or their lease_margin\n", out);
+	if (!hot_restart &&
+	    changes_cluster_watchdog(from, to)) /* A daemon opens it at its start. */
+		(void)fputs("watchdog of cluster\n", out);
 	for (uint8_t n = 0; r >= 0 && same && n < from->n_nodes; n++) {
 		if (config_storage_fence_levels(from, n) != config_storage_fence_levels(to, n))
 			(void)fprintf(out, "the storage-only fencing levels of node %s\n",
@@ -388,9 +412,12 @@ void config_check_storage_change(const struct config *from, const struct config 
 void config_check_local_watchdog(const struct config *config, const struct config *local,
 				 struct config_report *report)
 {
-	uint64_t min_margin = config_watchdog_margin_us(config, &local->watchdog);
+	const struct watchdog_config *own = &local->agent_watchdog;
+	uint64_t min_margin = config_watchdog_margin_us(config, own);
 	char is[DURATION_STRLEN], must[DURATION_STRLEN];
 
+	if (config->cluster_watchdog.device)
+		return; /* Its timeout applies on all nodes, so config_check_watchdog() suffices. */
 	if (config->timing.lease_margin_us < min_margin)
 		config_report_error(
 			report, config_cluster_key_line(config, "lease_margin"),
@@ -398,19 +425,18 @@ void config_check_local_watchdog(const struct config *config, const struct confi
 			"in this node's configuration file",
 			format_duration(is, config->timing.lease_margin_us),
 			format_duration(must, min_margin));
-	else if (!local->watchdog.device && config_relies_on_watchdogs(config))
+	else if (!own->device && config_relies_on_watchdogs(config))
 		config_report_error(
 			report, 0,
-			"groups need a watchdog, but this node has none. Set agent.watchdog in "
-			"this node's configuration file, restart holdfastd, and try again");
+			"groups need a watchdog, but this node has none. Run 'holdfast set cluster "
+			"watchdog=true', and try again");
 	else if (config->watchdog.device &&
-		 (!local->watchdog.device ||
-		  config->watchdog.timeout_us != local->watchdog.timeout_us))
+		 (!own->device || config->watchdog.timeout_us != own->timeout_us))
 		config_report_warning(
 			report, config->watchdog.line,
-			"watchdog: 'holdfast config apply' does not add or change a watchdog. Set "
-			"agent.watchdog in each node's configuration file, and restart holdfastd "
-			"on one node at a time");
+			"watchdog: 'holdfast config apply' does not add or change agent.watchdog, "
+			"which is a setting of one node. Use the keys watchdog and "
+			"watchdog_timeout of the section cluster");
 }
 
 static int copy_local_field(const struct config_key *key, struct config *config,
@@ -465,5 +491,6 @@ int config_keep_local_settings(struct config *config, const struct config *local
 				return r;
 			changed |= r;
 		}
+	config_resolve_watchdog(config);
 	return changed;
 }

@@ -358,12 +358,12 @@ void config_check_local_machine(const struct config *config, mode_t mode,
 	check_bpf_available(config, report);
 	check_drbd_version(config, report);
 	check_script_dir_perms(config, report);
-	if (config->watchdog.device && access(config->watchdog.device, F_OK) < 0)
+	if (config->agent_watchdog.device && access(config->agent_watchdog.device, F_OK) < 0)
 		config_report_warning(
-			report, config->watchdog.line,
+			report, config->agent_watchdog.line,
 			"watchdog: device = \"%.200s\" cannot be used: %s. Load the driver of the "
 			"watchdog, or softdog if the machine has none",
-			config->watchdog.device, strerror(errno));
+			config->agent_watchdog.device, strerror(errno));
 	for (enum config_section s = CONFIG_CLUSTER; s < CONFIG_SECTION_COUNT_; s++)
 		config_check_each_field(config, s, check_field_on_machine, report);
 	config_report_sort(report);

@@ -132,6 +132,22 @@ void config_derive_timing(struct timing_config *t)
 
 /* ---- loading ---- */
 
+#define WATCHDOG_TIMEOUT_US SECONDS(5)
+
+void config_resolve_watchdog(struct config *config)
+{
+	const struct watchdog_config *shared = &config->cluster_watchdog;
+
+	config->watchdog = config->agent_watchdog;
+	if (!shared->device)
+		return;
+	/* A node may name its own device, but all nodes derive the margin from one timeout (W7). */
+	if (!config->watchdog.device)
+		config->watchdog.device = shared->device;
+	config->watchdog.timeout_us = shared->timeout_us ?: WATCHDOG_TIMEOUT_US;
+	config->watchdog.line = config_cluster_key_line(config, "watchdog");
+}
+
 int config_build_from_text(const char *text, const struct config_checker *checker,
 			   struct config **ret, struct config_report *report)
 {
@@ -146,6 +162,7 @@ int config_build_from_text(const char *text, const struct config_checker *checke
 	}
 	if (config_parse(text, checker, config, report, &parts) < 0)
 		return -EINVAL;
+	config_resolve_watchdog(config);
 	if (config->timing.detection_us == 0)
 		config->timing.detection_us = default_detection_us(config);
 	config_derive_timing(&config->timing);

@@ -60,6 +60,7 @@ extern const struct config_type config_type_name, config_type_comment, config_ty
 extern const struct config_type config_type_priorities, config_type_stickiness, config_type_weight;
 /* A number that may be absent. The related field is a bool that says whether it is present. */
 extern const struct config_type config_type_limit;
+extern const struct config_type config_type_watchdog;
 extern const struct config_type config_type_disk_id, config_type_endpoints, config_type_group_site;
 extern const struct config_type config_type_size, config_type_instant, config_type_lvm_name,
 	config_type_text, config_type_notes, config_type_sealed, config_type_pair_mode,
@@ -248,6 +249,8 @@ uint64_t config_min_fence_delay_gap(const struct config *config, uint8_t a, uint
  */
 uint64_t config_watchdog_margin_us(const struct config *config,
 				   const struct watchdog_config *watchdog);
+/* Sets config->watchdog from the two places in which the file can configure a watchdog. */
+void config_resolve_watchdog(struct config *config);
 /* Returns whether the resource's isolation is meant to replace the watchdog (rules K18, K26). */
 bool config_relies_on_isolation(const struct resource_config *resource);
 /* Returns whether isolate_on_quorum_loss makes a takeover in this group safe (rule K18). */

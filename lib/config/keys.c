@@ -77,6 +77,11 @@ static const struct config_key cluster[] = {
 	 .max = CONFIG_DURATION_MAX},
 	{KEY("planned_grace", duration), AT(config, planned_grace_us), .min = SECONDS(1),
 	 .max = CONFIG_DURATION_MAX, .default_value = "15m"},
+	{KEY("watchdog", watchdog), AT(config, cluster_watchdog.device),
+	 .help = "true for /dev/watchdog on every node that runs groups, or another device"},
+	{KEY("watchdog_timeout", optional_duration), AT(config, cluster_watchdog.timeout_us),
+	 .min = SECONDS(1), .max = SECONDS(600),
+	 .help = "time after which the watchdog resets a node; 5s unless set"},
 	{.name = NULL},
 };
 
@@ -107,9 +112,9 @@ static const struct config_key agent[] = {
 };
 
 static const struct config_key watchdog[] = {
-	{KEY("device", path), AT(config, watchdog.device), .local = true, .required = true,
+	{KEY("device", path), AT(config, agent_watchdog.device), .local = true, .required = true,
 	 .help = "such as /dev/watchdog"},
-	{KEY("timeout", duration), AT(config, watchdog.timeout_us), .local = true,
+	{KEY("timeout", duration), AT(config, agent_watchdog.timeout_us), .local = true,
 	 .min = SECONDS(1), .max = SECONDS(600), .default_value = "5s"},
 	{.name = NULL},
 };

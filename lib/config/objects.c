@@ -30,7 +30,7 @@ static const struct {
 	[CONFIG_FILE] = {ONE("the configuration")},
 	[CONFIG_CLUSTER] = {ONE("cluster")},
 	[CONFIG_AGENT] = {ONE("agent")},
-	[CONFIG_WATCHDOG] = {ONE("watchdog"), .line = offsetof(struct config, watchdog.line)},
+	[CONFIG_WATCHDOG] = {ONE("watchdog"), .line = offsetof(struct config, agent_watchdog.line)},
 	[CONFIG_QUORUM_DISK] = {ONE("quorum_disk"),
 				.there = offsetof(struct config, quorum_disk.device),
 				.line = offsetof(struct config, quorum_disk.line)},

@@ -76,7 +76,7 @@ static const void *get_child_object(const struct config_printer *p, const struct
 	const void *object =
 		config_get_object(key->section == CONFIG_LEVEL ? parent : config, key->section, i);
 
-	if (key->section == CONFIG_WATCHDOG && (p->shared_only || !config->watchdog.device))
+	if (key->section == CONFIG_WATCHDOG && (p->shared_only || !config->agent_watchdog.device))
 		return NULL;
 	if (key->section == CONFIG_GROUP && p->omit_implicit && object &&
 	    config_group_is_implicit(object))

@@ -206,13 +206,14 @@ bool config_lease_suffices(const struct config *config, uint16_t group)
 
 bool config_waits_for_watchdogs(const struct config *config)
 {
-	bool isolated = false;
+	/* Enabling the cluster's watchdog must not slow down a failover that needs none (W7). */
+	bool only_if_needed = config->cluster_watchdog.device;
 
 	if (!config_relies_on_leases(config))
 		return false;
 	for (uint16_t i = 0; i < config->n_resources; i++)
-		isolated |= config_relies_on_isolation(&config->resources[i]);
-	for (uint16_t g = 0; isolated && g < config->n_groups; g++) {
+		only_if_needed |= config_relies_on_isolation(&config->resources[i]);
+	for (uint16_t g = 0; only_if_needed && g < config->n_groups; g++) {
 		struct config_unenforced found = find_resources_needing_watchdog(config, g);
 
 		/*
@@ -223,11 +224,10 @@ bool config_waits_for_watchdogs(const struct config *config)
 			return true;
 	}
 	/*
-	 * The wait is skipped only if the configuration uses isolated resources and no group needs
-	 * a watchdog. In all other configurations, the watchdog remains the fallback for a node on
-	 * which the BPF lease filter is unavailable (rule K15).
+	 * Without isolated resources, agent.watchdog remains the fallback for a node on which the
+	 * BPF lease filter is unavailable (rule K15).
 	 */
-	return !isolated;
+	return !only_if_needed;
 }
 
 /*
@@ -303,6 +303,20 @@ bool config_relies_on_watchdogs(const struct config *config)
 			return true;
 	}
 	return false;
+}
+
+bool config_changes_takeover(const struct config *from, const struct config *to)
+{
+	if (from->takeover != to->takeover)
+		return true;
+	return from->timing.lease_margin_us != to->timing.lease_margin_us &&
+	       (config_relies_on_watchdogs(from) || config_relies_on_watchdogs(to));
+}
+
+const char *config_get_watchdog_device(const struct config *config, uint8_t node)
+{
+	return config->nodes[node].witness ? config->agent_watchdog.device
+					   : config->watchdog.device;
 }
 
 bool config_group_needs_bpf(const struct config *config, uint16_t group)

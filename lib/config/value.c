@@ -328,6 +328,19 @@ static void print_nonzero_duration(struct config_slot *slot)
 		print_duration(slot);
 }
 
+static int parse_watchdog(const struct config_slot *slot, const char *text,
+			  struct config_errmsg *errmsg)
+{
+	if (strcmp(text, "false") == 0 || strcmp(text, "off") == 0)
+		return 0;
+	if (strcmp(text, "true") == 0 || strcmp(text, "on") == 0)
+		return config_set_text(slot, "/dev/watchdog");
+	if (text[0] != '/')
+		return config_set_errmsg(errmsg,
+					 "must be true, false or the full path of a device");
+	return parse_path(slot, text, errmsg);
+}
+
 static int parse_limit(const struct config_slot *slot, const char *text,
 		       struct config_errmsg *errmsg)
 {
@@ -553,6 +566,8 @@ TYPE(account_name, STRING("a name in quotes"), .parse = parse_storage_account_na
      .print = print_char_array);
 TYPE(comment, STRING("a string in quotes"), .parse = parse_comment, .print = print_char_array);
 TYPE(path, STRING("a path in quotes"), .parse = parse_path, TEXT);
+TYPE(watchdog, .expect = "true, false or a path in quotes", .kinds = KIND_BOOL | KIND_STRING,
+     .parse = parse_watchdog, TEXT);
 TYPE(socket, STRING("a path in quotes"), .parse = parse_path, TEXT);
 TYPE(account, STRING("a name in quotes"), .parse = parse_system_account, TEXT);
 TYPE(disk_id, STRING("a disk ID in quotes"), .parse = parse_disk_id, .print = print_char_array);

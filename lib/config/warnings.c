@@ -171,8 +171,9 @@ static void warn_unusable_final_action(const struct config_slot *slot, struct co
 	char reason[NAME_SIZE + 64] = "";
 
 	if (action == FINAL_WATCHDOG_RESET && !slot->config->watchdog.device)
-		(void)snprintf(reason, sizeof reason,
-			       "this node has no watchdog. Set agent.watchdog");
+		(void)snprintf(
+			reason, sizeof reason,
+			"this node has no watchdog. Set watchdog = true in the section cluster");
 	else if (action == FINAL_IO_FENCE)
 		(void)snprintf(reason, sizeof reason, "this version does not support this action");
 	else if (action >= FINAL_BMC_RESET && action <= FINAL_BMC_NMI && unfenced)

@@ -33,19 +33,25 @@ static int ioctl_device(int fd, unsigned long request, void *argument)
 	return ioctl(fd, request, argument);
 }
 
-static int open_sysfs_attribute(int fd, const char *name, int flags)
+static int open_attribute_of_device(dev_t device, const char *name, int flags)
 {
 	char path[128];
+
+	if (device == makedev(LEGACY_MAJOR, LEGACY_MINOR))
+		(void)snprintf(path, sizeof path, WATCHDOG0_SYSFS "/%s", name);
+	else
+		(void)snprintf(path, sizeof path, "/sys/dev/char/%u:%u/%s", major(device),
+			       minor(device), name);
+	return open(path, flags | O_CLOEXEC);
+}
+
+static int open_sysfs_attribute(int fd, const char *name, int flags)
+{
 	struct stat st;
 
 	if (fstat(fd, &st) < 0 || !S_ISCHR(st.st_mode))
 		return -1;
-	if (st.st_rdev == makedev(LEGACY_MAJOR, LEGACY_MINOR))
-		(void)snprintf(path, sizeof path, WATCHDOG0_SYSFS "/%s", name);
-	else
-		(void)snprintf(path, sizeof path, "/sys/dev/char/%u:%u/%s", major(st.st_rdev),
-			       minor(st.st_rdev), name);
-	return open(path, flags | O_CLOEXEC);
+	return open_attribute_of_device(st.st_rdev, name, flags);
 }
 
 const struct watchdog_io watchdog_io_kernel = {.open = open_device,
@@ -281,4 +287,50 @@ bool watchdog_find_holder(const char *path, char *ret, size_t size)
 	if (pid)
 		(void)snprintf(ret, size, "%s (pid %d)", name, (int)pid);
 	return pid;
+}
+
+/* Whether the kernel says that the device stops when it is closed with the magic character. */
+static bool is_known_to_stop(dev_t device)
+{
+	_cleanup_close_ int fd = open_attribute_of_device(device, "nowayout", O_RDONLY);
+	char c = '1';
+
+	return fd >= 0 && read(fd, &c, 1) == 1 && c == '0';
+}
+
+static bool is_watchdog_device(dev_t device)
+{
+	_cleanup_close_ int fd = open_attribute_of_device(device, "subsystem/watchdog0", O_PATH);
+
+	/* Old drivers, such as that of IPMI, have only the legacy device. */
+	return fd >= 0 || device == makedev(LEGACY_MAJOR, LEGACY_MINOR);
+}
+
+bool watchdog_is_usable(const char *path, struct watchdog_times times,
+			char error[WATCHDOG_ERRMSG_SIZE])
+{
+	struct watchdog device;
+	char holder[48];
+	struct stat st;
+
+	if (stat(path, &st) < 0) {
+		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE, "cannot open %.50s: %s", path,
+			       strerror(errno));
+		return false;
+	}
+	if (watchdog_find_holder(path, holder, sizeof holder)) {
+		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE, "%.30s is in use by %s", path, holder);
+		return false;
+	}
+	/* Opening starts the timer, and a device with nowayout would then reset the node. */
+	if (S_ISCHR(st.st_mode) && !is_known_to_stop(st.st_rdev)) {
+		if (is_watchdog_device(st.st_rdev))
+			return true;
+		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE, "%.60s is not a watchdog", path);
+		return false;
+	}
+	if (watchdog_open(&watchdog_io_kernel, path, times, &device, error) < 0)
+		return false;
+	watchdog_close(&device);
+	return true;
 }

@@ -53,6 +53,13 @@ _must_check_ int watchdog_open(const struct watchdog_io *io, const char *path,
 			       struct watchdog_times times, struct watchdog *ret,
 			       char error[WATCHDOG_ERRMSG_SIZE]);
 /*
+ * Checks that watchdog_open() would succeed, and leaves the device stopped. A device that might be
+ * impossible to stop is not opened, so its timeouts remain untested. Scans all processes, and may
+ * block. Returns false with a message in `error`.
+ */
+bool watchdog_is_usable(const char *path, struct watchdog_times times,
+			char error[WATCHDOG_ERRMSG_SIZE]);
+/*
  * Takes over the descriptor of a watchdog that is already running, without changing its settings.
  * If `fd` is not a watchdog, returns -ENOTTY and leaves `fd` open.
  */

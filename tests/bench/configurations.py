@@ -39,9 +39,7 @@ class Isolation(Rig):
     def enable_watchdogs(self):
         blocks = read_blocks(self.docs / 'service.md')
         commands = next(block.text for block in blocks if block.action == 'custom')
-        for node in self.daemon_nodes:
-            self.run(node, commands.replace('/dev/watchdog', WATCHDOG))
-            self.wait_members(node, self.members)
+        self.run('n1', commands.replace('true', f'"{WATCHDOG}"'.replace('/', r'\/')))
         self.wait_healthy()
 
     def configure(self):
@@ -71,9 +69,9 @@ class Isolation(Rig):
 
 
 class Watchdog(Isolation):
-    """Two nodes and a witness, with watchdogs and without `--isolate` (docs/service.md)."""
+    """Two nodes and a witness, with watchdogs and best-effort isolation (docs/service.md)."""
 
-    add_options = ''
+    add_options = '--no-restart'
 
     def configure(self):
         self.set_up_holdfast()

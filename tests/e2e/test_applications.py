@@ -334,7 +334,7 @@ def test_answers_from_another_address_are_refused(trio):
 def test_packet_sockets_are_refused(trio):
     """Field case app-7."""
     output = trio.run('n1', f'{Service(trio, "kea").command} --isolate', status=1)
-    assert re.search('packet socket. Set up fencing or watchdogs', output), output
+    assert re.search('packet socket. Enable the watchdog', output), output
 
 
 def test_restart_policies_are_refused(pair):

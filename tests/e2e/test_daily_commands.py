@@ -266,7 +266,7 @@ def test_restarts_are_announced_early(c, tmp_path):
     needs_restart = 'restart holdfastd|cluster stop|stopping the cluster'
     assert not re.search(needs_restart, ''.join(preview('', '')))
     for output in preview('agent = {', 'agent = { watchdog = { device = "/dev/null"; };'):
-        assert re.search('warning: .*does not add or change a watchdog.*restart holdfastd', output)
+        assert re.search('warning: .*does not add or change agent.watchdog.*cluster', output)
     for output in preview('port = 7410;', 'port = 7500;'):
         assert re.search(r"(cluster stop'\)|stopping the cluster): port", output)
 

@@ -181,9 +181,7 @@ printf '[containers]\\npids_limit=0\\ndefault_ulimits=["nofile=1024:1024","nproc
 def enable_watchdogs(c, commands=None):
     c.add_watchdogs()
     commands = commands or next(b.text for b in read_blocks('service.md') if b.action == 'custom')
-    for node in c.names:
-        c.run(node, commands)
-        c.wait_members(node, c.names)
+    c.run('n1', commands)
     c.wait_healthy()
 
 

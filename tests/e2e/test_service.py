@@ -90,11 +90,11 @@ def test_add_isolate_and_remove(c):
     c.refuses(f'{ADD} --isolate', 'n1: app.service is not installed', 'n2: app.service is not')
     c.install_unit()
     c.run('n2', 'systemctl start app')
-    c.refuses(f'{ADD} --yes', 'Unix socket', 'add --isolate', status=64)
+    c.refuses(f'{ADD} --no-isolate', 'only isolation could protect')
     c.refuses(f'{ADD} --isolate --dry-run', 'runs on n2, and will be restarted once', status=0)
 
     before = c.main_pid('n2')
-    result = json.loads(c.run('n1', f'{ADD} {CHECK} --isolate --yes --json 2>/dev/null'))
+    result = json.loads(c.run('n1', f'{ADD} {CHECK} --yes --json 2>/dev/null'))
     assert (result['node'], result['protection']) == ('n2', 'isolation')
     assert result['failover_us'] < 600000 and 'text' not in result
     assert c.main_pid('n2') not in (0, before)
@@ -240,10 +240,56 @@ def test_first_watchdog_service_needs_no_cluster_stop(use_cluster):
     c.wait_healthy()
     assert len(c.events('n3', 'group-online')) == starts + 1
 
-    # This change would lengthen the wait for a lease, which is not safe while groups run.
-    c.run('n1', f'{ADD} --isolate')
-    c.install_unit('ExecStart=/bin/sleep 999', 'second')
-    c.refuses('holdfast service add second', 'not possible while the cluster runs')
+    # The second service turns out to need the watchdog, which lengthens the wait for a lease (J11).
+    assert 'the kernel blocks' in c.run('n1', ADD)
+    owner = c.wait_group('n3', 'app')['current']
+    before = c.main_pid(owner)
+    packet_socket = 'python3 -c "import socket; socket.socket(socket.AF_PACKET, socket.SOCK_RAW)"'
+    c.install_unit(f'ExecStartPre={packet_socket}\nExecStart=/bin/sleep 999', 'second')
+    output = c.run('n1', 'holdfast service add second --check none')
+    assert 'needs a packet socket' in output and 'the watchdog resets' in output, output
+    c.wait_healthy()
+    c.refuses(switch_watchdog('s|watchdog = true|watchdog = false|'), 'watchdog')
+    c.run('n1', 'holdfast service remove second --yes')
+    c.run('n1', switch_watchdog('s|watchdog = true|watchdog = false|'))
+    c.wait_healthy()
+    assert c.main_pid(owner) == before
+
+
+def switch_watchdog(edit='s/^cluster = {/& watchdog = true;/'):
+    return f"sed '{edit}' {CONFIG} >new.conf; holdfast config apply new.conf"
+
+
+@pytest.mark.slow
+def test_watchdog_is_enabled_on_all_nodes_or_on_none(use_cluster):
+    c = use_cluster(Services(3)).up().create_cluster(CLUSTER.replace('stall_timeout = "1s";', ''))
+    c.add_watchdogs()
+    c.run('n3', 'rm /dev/watchdog')  # A witness needs none.
+    c.run('n2', 'mv /dev/watchdog /dev/later')
+    c.refuses(switch_watchdog(), 'n2.*cannot open /dev/watchdog')
+    c.run('n2', 'ln -s null /dev/watchdog')
+    c.refuses(switch_watchdog(), 'n2.*/dev/watchdog is (not a watchdog|in use)')
+    c.run('n2', 'mv /dev/later /dev/watchdog; systemctl stop holdfast')
+    c.refuses(switch_watchdog(), 'watchdog of n2 cannot be tested')
+    assert not c.events('n1', 'watchdog-armed')
+
+    c.run('n2', 'systemctl start holdfast')
+    c.wait_healthy()
+    c.run('n1', switch_watchdog())
+    c.wait_healthy()
+    for node, state in ('n1', 'armed'), ('n2', 'armed'), ('n3', 'off'):
+        assert json.loads(c.run(node, 'holdfast status --json'))['watchdog']['state'] == state
+
+    # An expired lease does not show that a node with the short margin runs nothing.
+    c.install_unit()
+    c.run('n1', f'{ADD} --no-isolate')
+    c.run('n1', 'holdfast group move app n1 --wait || true')
+    c.die('n2')
+    c.wait_members('n1', ['n1', 'n3'])
+    c.wait_group('n1', 'other', current=['n1'])
+    c.refuses('holdfast service remove app --yes', 'holdfast fence confirm')
+    c.run('n1', 'holdfast fence confirm n2 --i-checked-that-it-is-off')
+    c.run('n1', 'holdfast service remove app --yes')
 
 
 @pytest.mark.slow

@@ -21,7 +21,6 @@ from test_bpf_datapath import (
     wait_datapath_active,
     wait_datapath_ready,
 )
-from test_guides import enable_watchdogs
 from test_service import ADD, CLUSTER, SERVER, Services
 from test_status_reasons import wait_status_reason
 
@@ -136,9 +135,14 @@ def test_service_add_omits_what_the_previous_release_rejects(use_cluster):
         directory = {'holdfastd': 'sbin', 'holdfast': 'bin'}.get(name, 'libexec/holdfast')
         lib.sh('cp', f'{previous}/{name}', str(c.path('n3', f'/usr/{directory}')))
     c.create_cluster(CLUSTER.replace('stall_timeout = "1s";', ''))
-    enable_watchdogs(c)
+    c.add_watchdogs()
+    section = 'agent = { watchdog = { device = "/dev/watchdog"; }; };'
+    for node in c.names:
+        c.run(node, f"echo '{section}' >>/etc/holdfast/holdfast.conf; systemctl restart holdfast")
+        c.wait_members(node, c.names)
+    c.wait_healthy()
     c.install_unit(f'ExecStart={SERVER} 8080\nStateDirectory=shop')
-    output = c.run('n1', f'{ADD} --local-data')
+    output = c.run('n1', f'{ADD} --local-data --no-restart')
     assert 'restarts the service, because a node has an older version' in output, output
     assert 'When all nodes are upgraded, set\nfailover_delay' in output, output
     assert 'The health check of' in output, output

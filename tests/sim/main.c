@@ -43,6 +43,7 @@ static const char usage[] =
 	"  --system-disk    nodes report the failures of their state directories (G100)\n"
 	"  --offload        offload the heartbeats of idle daemons; combines with other options\n"
 	"  --regroup        votes, nodes and takeover change all the time\n"
+	"  --margins        with --regroup: the margin for watchdogs changes instead of takeover\n"
 	"  --departures     all nodes but one leave; combines with others\n"
 	"  --manual         two nodes in manual mode; combines with others\n"
 	"  --cuts            only sets of cuts between healthy nodes; 1 to 378: all of three\n"
@@ -136,6 +137,7 @@ enum {
 	OPTION_SYSTEM_DISK,
 	OPTION_OFFLOAD,
 	OPTION_MEMBER_CHANGE,
+	OPTION_MARGINS,
 	OPTION_DEPARTURES,
 	OPTION_MANUAL,
 	OPTION_CUTS,
@@ -180,6 +182,7 @@ static const struct option long_options[] = {
 	{"system-disk", no_argument, NULL, OPTION_SYSTEM_DISK},
 	{"offload", no_argument, NULL, OPTION_OFFLOAD},
 	{"regroup", no_argument, NULL, OPTION_MEMBER_CHANGE},
+	{"margins", no_argument, NULL, OPTION_MARGINS},
 	{"departures", no_argument, NULL, OPTION_DEPARTURES},
 	{"manual", no_argument, NULL, OPTION_MANUAL},
 	{"cuts", no_argument, NULL, OPTION_CUTS},
@@ -218,6 +221,7 @@ static bool *flag_for_option(struct options *o, int option)
 	       : option == OPTION_MANUAL	? &o->schedule.manual_mode
 	       : option == OPTION_LYING		? &o->schedule.miswired
 	       : option == OPTION_STORAGE	? &o->schedule.storage_fencing
+	       : option == OPTION_MARGINS	? &o->schedule.margins
 	       : option == OPTION_MEMBER_CHANGE ? &o->schedule.member_changes
 						: NULL;
 }

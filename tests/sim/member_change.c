@@ -14,7 +14,8 @@
  * Selects the random stream for takeover mode changes. The value was chosen so that the seeds in
  * mutants/seeds still detect their mutants.
  */
-#define TAKEOVER_STREAM 35
+#define TAKEOVER_STREAM	   35
+#define LONG_MARGIN_FACTOR 20
 
 /*
  * Chooses whether a node is removed, and which one. A separate random stream leaves the rest of the
@@ -43,6 +44,10 @@ static void gen_takeover_changes(struct schedule *s)
 	s->takeover_changes = rng_chance(&rng, 500);
 	if (s->takeover_changes)
 		s->config.takeover = rng_chance(&rng, 500) ? TAKEOVER_FENCE : TAKEOVER_LEASE;
+	if (!s->margins)
+		return;
+	s->takeover_changes = s->watchdog = true;
+	s->config.takeover = TAKEOVER_LEASE;
 }
 
 void schedule_limit_takeover_changes(struct schedule *s)
@@ -132,6 +137,17 @@ static void set_takeover_mode(const struct schedule *s, struct core_config *conf
 		config->safety_hash += 4 * (NODES_MAX + 1);
 }
 
+/*
+ * Switches between two margins, each of which covers the watchdog of its own configuration (J11).
+ * Every node starts with the shorter one.
+ */
+static void set_margin(const struct schedule *s, struct core_config *config, bool swapped)
+{
+	config->lease_margin_us = s->config.lease_margin_us * (swapped ? LONG_MARGIN_FACTOR : 1);
+	if (swapped)
+		config->safety_hash += 4 * (NODES_MAX + 1);
+}
+
 bool sim_may_fence_even_split(const struct world *w)
 {
 	/* A witness rules that out (WT1), unless it is added or removed. */
@@ -167,7 +183,9 @@ void sim_member_apply_variant(const struct world *w, struct core_config *config,
 		remove_node_from_objects(config, w->s->leaving_node);
 		config->safety_hash += 2 * (NODES_MAX + 1);
 	}
-	if (w->s->takeover_changes)
+	if (w->s->takeover_changes && w->s->margins)
+		set_margin(w->s, config, v->takeover_swapped);
+	else if (w->s->takeover_changes)
 		set_takeover_mode(w->s, config, v->takeover_swapped);
 	if (!w->s->has_spare || v->with_spare || self + 1U == config->n_nodes)
 		return;

@@ -562,10 +562,11 @@ static void report_config_ready(struct world *w, struct node *n, uint64_t hash)
 	n->pending_config = hash;
 	n->reload_delayed = false;
 	event.config_ready.hash = hash;
-	event.config_ready.changes_members = r > 0;
 	event.config_ready.changes_takeover =
 		decode_variant_hash(hash).takeover_swapped !=
 		decode_variant_hash(n->config.config_hash).takeover_swapped;
+	/* A new margin needs a hot restart, which the daemon reports as a membership change. */
+	event.config_ready.changes_members = r > 0 || event.config_ready.changes_takeover;
 	if (decode_variant_hash(hash).node_removed &&
 	    !decode_variant_hash(n->config.config_hash).node_removed)
 		event.config_ready.removes = node_bit(w->s->leaving_node);
@@ -687,6 +688,8 @@ void ops_apply_config(struct world *w, struct node *n, uint64_t hash, uint64_t g
 	}
 	n->core = (core_free(n->core), core);
 	n->config = config;
+	if (w->s->margins) /* The timer of the former margin may be too late. */
+		n->watchdog_armed = false;
 	sim_watchdog_arm(w, n); /* the new takeover mode may need the watchdog */
 	w->node_removed |= decode_variant_hash(hash).node_removed;
 	sim_bpf_update_votes(n);

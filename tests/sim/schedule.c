@@ -496,6 +496,7 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 		schedule_add_work_by_hand(ret);
 	if (options->failing)
 		schedule_add_broken_resources(ret);
+	ret->margins = options->margins;
 	if (options->member_changes)
 		schedule_add_member_changes(ret);
 	ret->config.stall_timeout_us = ret->config.timeout_us;

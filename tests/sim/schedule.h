@@ -227,6 +227,7 @@ struct schedule {
 	bool removes_node;    /* leaving_node is removed while it is down */
 	uint8_t leaving_node;
 	bool takeover_changes;
+	bool margins; /* Those changes keep takeover by lease, and lengthen its margin (J11). */
 	node_mask witnesses;	  /* the witnesses without the cluster key (tests/sim/witness.c) */
 	bool hostile_witness;	  /* tests/sim/hostile_witness.c */
 	bool sites;		  /* this is one of two clusters: tests/sim/sites.c */
@@ -302,6 +303,7 @@ struct schedule_options {
 	bool system_disks;    /* system disks fail and recover: tests/sim/system_disk.c */
 	bool offload;	      /* heartbeat offload: tests/sim/stall_gen.c */
 	bool member_changes;  /* votes and nodes change: tests/sim/member_change.c */
+	bool margins;	      /* with `member_changes`: the lease margin changes (J11) */
 	bool departures;      /* nodes leave one after the other: tests/sim/voters.c */
 	bool manual_mode;     /* two nodes without a tie-breaker: tests/sim/voters.c */
 	bool fence;	      /* only clusters with fence devices, and faults that need them */

@@ -183,6 +183,7 @@ char *shrink_format_options(const struct schedule_options *options, char *buf, s
 		{"databases", options->databases},
 		{"volumes", options->volumes},
 		{"regroup", options->member_changes},
+		{"margins", options->margins},
 		{"sites", options->sites},
 		{"calm", options->calm},
 	};

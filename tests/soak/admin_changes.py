@@ -115,7 +115,7 @@ def apply_text(s, text, node='n1', fault=None):
     else:
         outcome, texts = 'interrupted', [before, text]
     # A node rewrites the text if it keeps a local setting.
-    wait_for_agreement(s, s.rig.names, None if said('does not add or change a watch') else texts)
+    wait_for_agreement(s, s.rig.names, None if said('does not add or change agent.') else texts)
     return outcome
 
 

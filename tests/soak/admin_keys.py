@@ -52,7 +52,8 @@ VALUES = {
         interval = "40ms"; timeout = "600ms"; stall_timeout = "4s"; lease = "900ms";
         lease_margin = "6s"; drift = 2000; startup_wait = "7s"; request_timeout = "7s";
         late_warning = "90%"; flap_limit = 7; flap_window = "7s"; failure_expiry = "2s";
-        quarantine = "2s"; quarantine_max = "2s"; planned_grace = "3s"; manual_mode = true;''',
+        quarantine = "2s"; quarantine_max = "2s"; planned_grace = "3s"; manual_mode = true;
+        watchdog = "/dev/emulated/watchdog"; watchdog_timeout = "2s";''',
     'agent': '''key_file = "/a/key"; state_directory = "/a/state"; run_directory = "/a/run";
         socket = "/a/socket"; script_directory = "/a/scripts"; power_command = "/usr/bin/true";
         operate_group = "adm"; view_group = "users"; admin_group = "sudo"; realtime = false;

@@ -85,7 +85,8 @@ static inline const char *told(char *text)
 	free(last);
 	return last = swap(text, '"', '\'');
 }
-#define differences(to) told(config_format_differences(RUNNING, to))
+#define differences(to)	     told(config_format_differences(RUNNING, to))
+#define changes_takeover(to) config_changes_takeover(RUNNING, to)
 #define restart_for(to, changes_members) \
 	told(config_list_restart_reasons(RUNNING, to, changes_members))
 #define fate(to, resource) config_classify_change(RUNNING, to, resource)

@@ -120,6 +120,21 @@ story the watchdog is node-local, but the wait for other nodes' watchdogs is not
 	a program with a watchdog of 2s
 	only at rest changes "use of watchdogs, or their lease_margin\n"
 
+story the cluster's watchdog lengthens the margin only while a group needs it (W7, J11)
+	a cluster of three; it runs; the cluster has "watchdog = true;"
+	watchdog.device = "/dev/watchdog"; safety_hash = running().safety_hash
+	restart_for(no) = "watchdog of cluster\n"; restart_for(yes) = ""; not changes_takeover()
+	it runs; add a program; timing.lease_margin_us = 10010ms; watchdog_errors() = 0
+	restart_for(yes) = ""; changes_takeover()
+	it runs; the cluster has "watchdog_timeout = '9s';"; restart_for(yes) = ""; changes_takeover()
+	it runs; change "'9s'" to "'2s'"
+	restart_for(yes) = "use of watchdogs, or their lease_margin\n"
+	change "watchdog = true" to "watchdog = false"; it is refused with "watchdog"
+
+story a node's own watchdog only selects the device for the cluster's watchdog (W7)
+	a program with a watchdog of 2s; the cluster has "watchdog = '/dev/watchdog1';"
+	watchdog.device = "/dev/watchdog"; watchdog.timeout_us = 5s
+
 story a node keeps its watchdog under a new configuration, and reports a mismatch
 	a program with a watchdog of 2s; it runs; change "'2s'" to "'4s'"; watchdog_errors() = 0
 	it runs; change "'4s'" to "'2s'"; watchdog_errors() = 1

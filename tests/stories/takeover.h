@@ -2,7 +2,8 @@
 #ifndef HF_TEST_STORY_TAKEOVER_H
 #define HF_TEST_STORY_TAKEOVER_H
 
-/* Wrappers of two core functions, for the scenarios about the takeover mode. */
+/* Wrappers of core functions, for the scenarios about the takeover mode. */
+#include "agent/core/state.h"
 #include "tests/unit/core_fixture.h"
 
 #include <errno.h>
@@ -12,6 +13,12 @@ static inline int check_member_change(struct world *w, uint8_t i)
 {
 	w->config.self = i;
 	return core_check_member_change(w->core[i], &w->config);
+}
+
+/* Returns how long node `i` still waits for its grants to `peer` to expire (L4). */
+static inline uint64_t grant_wait_us(const struct world *w, uint8_t i, uint8_t peer)
+{
+	return ha_time_since(w->core[i]->peers[peer].grant_expiry, w->now);
 }
 
 static inline void check_core(const struct world *w, uint8_t i)

@@ -77,3 +77,27 @@ story some takeover changes are rejected while groups run
 	give n1 n_fence_levels=0; it is refused # takeover by fencing requires a device for each node
 	give n1 n_fence_levels=2 votes=0; configure arbiter=no; it is refused
 	give n1 votes=1; configure disk_timeout_us=config.timeout_us; it is refused
+
+# ---- a change of the margin for watchdogs (J11) ----
+
+define three nodes agree to lengthen the margin
+	cluster of 3; configure config_hash=0x100 safety_hash=0x100 takeover=TAKEOVER_LEASE
+	give r0 name="r0"; give r1 name="r1"; boot all; within 5s g0 on n0; wait 500ms
+	configure config_hash=0x200 safety_hash=0x200 lease_margin_us=3s
+	both get ready; n0 proposes it; wait 100ms; reply ACCEPTED
+
+story a lease that expires during a change of the margin allows no takeover
+	three nodes agree to lengthen the margin; let life = n0.incarnation
+	n0 switches mode; n0 is lost; n1 switches mode; n2 switches mode
+	wait 10s; g0 nowhere; n1.cluster.desired.changes_takeover
+	n1 gets FENCED node=n0 incarnation=life; within 5s g0 on n1
+	within 1s not n1.cluster.desired.changes_takeover
+
+story the longer margin also applies to the grants that were made before the change
+	three nodes agree to lengthen the margin
+	n1 switches mode; grant_wait_us(n1,n0) > 3s
+
+story the margin changes without a move
+	three nodes agree to lengthen the margin; set starts=0
+	for n in all: $n switches mode; wait 100ms
+	wait 300ms; not n0.cluster.desired.changes_members; g0 on n0; starts = 0

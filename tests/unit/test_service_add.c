@@ -252,10 +252,28 @@ TEST(service_has_one_limit_for_its_restarts)
 	"fencing = { devices = ( { name = \"pdu\"; agent = \"/bin/true\"; } ); };\n" \
 	"nodes = ( " FENCED_NODE("1") ", " FENCED_NODE("2") third_node " );\n"
 
+#define NO_RESTART "'no_restart': true"
+
+TEST(isolation_is_preferred_to_the_watchdog_where_it_works)
+{
+	static const char *const needs_watchdog[] = {ADDRESS ", " DECLINED, ADDRESS ", " DISK,
+						     ADDRESS ", " NO_RESTART, WITH_TIMER("true")};
+	json_auto_t *reply = run_tool("add-service", WITH_WATCHDOG, ADDRESS);
+
+	assert_string_equal(field_get_string(reply, "protection"), "isolation");
+	assert_true(field_get_bool(reply, "prefers_isolation"));
+	assert_false(field_get_bool(reply, "waits_for_watchdog"));
+	EACH (fields, needs_watchdog) {
+		json_auto_t *other = run_tool("add-service", WITH_WATCHDOG, *fields);
+
+		assert_string_equal(field_get_string(other, "protection"), "watchdog");
+	}
+}
+
 /* K26, W3 */
 TEST(service_is_isolated_in_addition_to_its_watchdog)
 {
-	json_auto_t *isolated = run_tool("add-service", WITH_WATCHDOG, ADDRESS);
+	json_auto_t *isolated = run_tool("add-service", WITH_WATCHDOG, ADDRESS ", " NO_RESTART);
 	json_auto_t *plain = run_tool("add-service", WITH_WATCHDOG, ADDRESS ", " DECLINED);
 	const char *text = field_get_string(isolated, "text");
 
@@ -280,10 +298,12 @@ static const char *add_second_service(const char *first_fields)
 
 TEST(service_is_isolated_unasked_only_if_its_group_can_then_be_parked)
 {
-	assert_has(add_second_service(ADDRESS), "unit = \"b.service\"; " BEST_EFFORT);
+	assert_has(add_second_service(ADDRESS ", " NO_RESTART),
+		   "unit = \"b.service\"; " BEST_EFFORT);
 	assert_has(add_second_service(ADDRESS ", " DECLINED), "unit = \"b.service\";\n");
 	assert_lacks(plan("add-service", WITH_WATCHDOG, ADDRESS ", " DISK), "isolat");
-	assert_has(plan("add-service", WITH_WATCHDOG, ADDRESS ", 'binds': []"), BEST_EFFORT);
+	assert_has(plan("add-service", WITH_WATCHDOG, ADDRESS ", 'binds': [], " NO_RESTART),
+		   BEST_EFFORT);
 	assert_has(plan("add-service", WITH_FENCING(", " FENCED_NODE("3")), ADDRESS), BEST_EFFORT);
 	assert_has(plan("add-service", WITH_FENCING(""), ADDRESS), "unit = \"" UNIT "\";\n");
 }
@@ -296,7 +316,7 @@ TEST(service_that_joins_a_reserved_disk_is_isolated_in_addition_to_its_watchdog)
 			      "{ type = \"fip\"; name = \"ip\"; address = \"10.0.0.100/24\"; },\n"
 			      "{ type = \"disk\"; name = \"disk\"; mount_point = \"/srv\";\n"
 			      "device = \"/dev/disk/by-id/wwn-1\"; reservation = true; } ); } );\n",
-		ADDRESS);
+		ADDRESS ", " NO_RESTART);
 
 	assert_has(text, BEST_EFFORT);
 	assert_has(COMPLETE(text, "'has_data': true"), "park_timeout");

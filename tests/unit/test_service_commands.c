@@ -181,11 +181,16 @@ TEST(addition_sets_its_keys_although_the_witness_is_offline)
 	assert_lacks(run(ADD, CLI_OK, ""), "local_data");
 }
 
-TEST(yes_does_not_choose_the_protection)
+TEST(isolation_is_chosen_without_a_question)
 {
 	cluster = (struct cluster){.plan = "{'needs_isolation': true}"};
-	assert_lacks(run(ADD " --yes", CLI_USAGE, "add --isolate"), "apply");
-	cluster.plan = "{'needs_clone': true}";
+	assert_lacks(run(ADD " --no-isolate", CLI_FAILED, "watchdog=true"), "apply");
+	assert_has(run(ADD, CLI_OK, ""), "apply add-service");
+}
+
+TEST(yes_does_not_choose_a_clone)
+{
+	cluster = (struct cluster){.plan = "{'needs_clone': true}"};
 	assert_lacks(run(ADD " --yes", CLI_USAGE, "add --clone"), "apply");
 }
 
@@ -252,6 +257,8 @@ TEST(best_effort_isolation_is_left_out_if_any_node_has_an_obstacle)
 
 	EACH (output, outputs) {
 		cluster = (struct cluster){.outputs = *output, .plan = BEST_EFFORT};
+		assert_has(run(ADD " --dry-run", CLI_OK, ""), "it cannot be isolated on n2: ");
+		cluster.plan = "{'prefers_isolation': true}";
 		assert_has(run(ADD " --dry-run", CLI_OK, ""), "it cannot be isolated on n2: ");
 	}
 }

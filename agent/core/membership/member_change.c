@@ -296,16 +296,6 @@ void member_change_migrate_state(const struct core *old, struct core *c)
 			clear_removed_peer(c, n);
 		else if (!node_mask_has(old->membership.configured, n))
 			init_added_peer(c, n);
-		else if (!is_self(c, n) && p->verified)
-			p->mismatch = p->header.safety_hash != c->cfg.safety_hash;
-		/*
-		 * A change of `takeover` can lengthen the wait for a lease to expire, so apply the
-		 * new wait to the grants already made (J9).
-		 */
-		if (old->cfg.takeover != c->cfg.takeover)
-			p->grant_expiry = ha_time_max(
-				p->grant_expiry,
-				ha_time_add(c->now, lease_expiry_wait_us(c, c->lease.longest_us)));
 	}
 }
 

@@ -3,6 +3,7 @@
 
 #include "agent/daemon/api/config_restart.h"
 #include "agent/daemon/api/config_txn.h"
+#include "agent/daemon/fence/watchdog.h"
 #include "include/config_client.h"
 #include "include/config_key.h"
 #include "include/config_replicas.h"
@@ -93,6 +94,31 @@ static void check_fip_interface_exists(const struct config_txn *txn, const struc
 				      r->name, location.text);
 }
 
+/* Whether `config` enables the cluster's watchdog, and the nodes can still refuse it (W7). */
+static bool enables_watchdog(const struct daemon_context *ctx, const struct config *config)
+{
+	return config->cluster_watchdog.device && !ctx->config->cluster_watchdog.device &&
+	       ctx->core && !config_proposal_is_agreed(ctx, config);
+}
+
+/* Only a node that takes part in the change can test its device. */
+static void check_hosts_are_members(const struct daemon_context *ctx, struct config_report *report)
+{
+	struct core_peer_info info;
+
+	for (uint8_t n = 0; n < ctx->config->n_nodes; n++) {
+		const struct node_config *node = &ctx->config->nodes[n];
+
+		core_get_peer_info(ctx->core, n, clock_boottime(), &info);
+		if (n != ctx->self && !node->witness && !node->removed && info.state != PEER_MEMBER)
+			config_report_error(
+				report, 0,
+				"cluster: the watchdog of %s cannot be tested while that "
+				"node is unreachable or stopped. Start it first",
+				node->name);
+	}
+}
+
 /*
  * Adds an error to `report` for each requirement of the new configuration that this node does not
  * meet.
@@ -122,10 +148,12 @@ static void check_config_for_this_node(const struct config_txn *txn, const struc
 	}
 	config_check_local_watchdog(config, ctx->config, report);
 	/* The daemon that is restarted for this change would refuse to run (W1). */
-	if (txn->watchdog_error && *txn->watchdog_error && config_relies_on_watchdogs(config) &&
+	if (txn->watchdog && *txn->watchdog->error && config_relies_on_watchdogs(config) &&
 	    !config_relies_on_watchdogs(ctx->config))
 		config_report_error(report, 0, "groups would need this node's watchdog, but %s",
-				    txn->watchdog_error);
+				    txn->watchdog->error);
+	if (enables_watchdog(ctx, config) && !config_restart_is_node_stopped(ctx))
+		check_hosts_are_members(ctx, report);
 	config_check_storage_change(ctx->config, config, ctx->self, report);
 	/* A node that is starting or catching up cannot refuse the change any more. */
 	if (ctx->core && !config_proposal_is_agreed(ctx, config))
@@ -197,6 +225,7 @@ int config_proposal_submit(const struct config_txn *txn, const struct config_pro
 	const struct config *active = txn->ctx->config;
 	char disks[DISK_AUDIT_LIST_SIZE] = "", changes[12 + sizeof disks], generation[24];
 	_cleanup_free_ char *texts = NULL;
+	unsigned int to_test = config_changed_tiebreakers(active, p->config);
 	size_t n_args = job.args[1] ? 2 : 1;
 	int r;
 
@@ -212,8 +241,11 @@ int config_proposal_submit(const struct config_txn *txn, const struct config_pro
 	if (!txn->ctx->core || !config_proposal_is_agreed(txn->ctx, p->config))
 		disk_audit_list_changes(active, p->config, active->nodes[txn->ctx->self].name,
 					disks);
-	(void)snprintf(changes, sizeof changes, "%u%s",
-		       config_changed_tiebreakers(active, p->config), disks);
+	/* A device that this daemon has open is known to work, and cannot be opened twice. */
+	if (enables_watchdog(txn->ctx, p->config) && !active->nodes[txn->ctx->self].witness &&
+	    !(txn->watchdog && watchdog_is_open(txn->watchdog)))
+		to_test |= TIEBREAKER_WATCHDOG;
+	(void)snprintf(changes, sizeof changes, "%u%s", to_test, disks);
 	/*
 	 * Also pass the active and the previous text, so that the worker can warn if the
 	 * administrator has edited an outdated copy of the file.

@@ -166,6 +166,11 @@ const char *config_restart_find_blocker(const struct daemon_context *ctx,
 		return "groups would stop: the eBPF lease filter does not protect all floating IPs "
 		       "on this node";
 	r = config_restart_check_members(ctx, config);
+	/* Ties are broken during a change of the margin, so the votes must stay the same (J11). */
+	if (r && config->takeover == ctx->config->takeover &&
+	    config_changes_takeover(ctx->config, config))
+		return "the wait for watchdogs cannot change online together with the nodes, their "
+		       "votes or the tie-breaker. Apply the changes separately";
 	if (r == -EBUSY)
 		return "the nodes that are up now would not have a majority of the votes";
 	if (r == -EADDRINUSE)
@@ -174,7 +179,7 @@ const char *config_restart_find_blocker(const struct daemon_context *ctx,
 			       : NULL;
 	if (r < 0 && config->takeover != ctx->config->takeover)
 		return takeover_change_error(ctx->config, config);
-	if (config->takeover != ctx->config->takeover && absent_node_may_have_power(ctx))
+	if (config_changes_takeover(ctx->config, config) && absent_node_may_have_power(ctx))
 		return MAY_HAVE_POWER;
 	return r < 0 ? "this change is not possible online. Add or remove only one node or one "
 		       "vote at a time, and do not give a single node the majority of the votes"

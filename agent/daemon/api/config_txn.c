@@ -100,7 +100,7 @@ static void post_config_ready(struct config_txn *txn)
 		r || (txn->pending.hot_restart &&
 		      !config_restart_replaces_only_peer(txn->ctx, txn->pending.config));
 	event.config_ready.changes_takeover =
-		txn->ctx->config->takeover != txn->pending.config->takeover;
+		config_changes_takeover(txn->ctx->config, txn->pending.config);
 	event.config_ready.removes = config_restart_removed_nodes(txn->ctx, txn->pending.config) |
 				     config_restart_replaced_nodes(txn->ctx, txn->pending.config);
 	txn->ctx->post_event(txn->ctx, &event);

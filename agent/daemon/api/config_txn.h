@@ -39,8 +39,8 @@ typedef void (*config_txn_done_fn)(void *userdata, bool ok, const char *found);
 struct config_txn {
 	struct daemon_context *ctx;
 	struct worker_client *files;
-	const struct net *net;	    /* the caller sets this after config_txn_new() */
-	const char *watchdog_error; /* likewise; why the watchdog cannot be used, or "" */
+	const struct net *net;			/* the caller sets this after config_txn_new() */
+	const struct daemon_watchdog *watchdog; /* likewise */
 	/* set by agent/daemon/loop.c: local groups would survive a hot restart (K16) */
 	bool survives_restart;
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The daemon's watchdog, configured as agent.watchdog (docs/design/fencing.md, W1 to W5). */
+/* The daemon's watchdog (docs/design/fencing.md, W1 to W7). */
 #include "agent/daemon/fence/watchdog.h"
 
 #include "agent/daemon/fence/watchdog_policy.h"
@@ -74,6 +74,11 @@ static bool adopt_inherited_watchdog(struct watchdog *ret)
 
 /* ---- start ---- */
 
+static const char *get_device(const struct daemon_watchdog *watchdog)
+{
+	return config_get_watchdog_device(watchdog->ctx->config, watchdog->ctx->self);
+}
+
 static struct watchdog_times get_configured_timeouts(const struct config *config)
 {
 	/* the watchdog timeout must not exceed half of the lease margin (W3, W4) */
@@ -90,7 +95,7 @@ static struct watchdog_times get_configured_timeouts(const struct config *config
 static void log_watchdog_armed(struct daemon_watchdog *watchdog, bool taken_over)
 {
 	const struct watchdog *w = &watchdog->policy->device;
-	const char *device = watchdog->ctx->config->watchdog.device;
+	const char *device = get_device(watchdog);
 	char text[EVENT_TEXT_SIZE];
 
 	(void)snprintf(text, sizeof text, "%.30s, %.24s%s%s", device ? device : "a previous device",
@@ -121,7 +126,7 @@ static int arm_watchdog(struct daemon_watchdog *watchdog, const struct watchdog 
 	watchdog_policy_init(policy, device, &times, clock_boottime);
 	if (taken_over) /* The device has been counting down since the previous daemon fed it. */
 		policy->next_at = policy->fed_at;
-	policy->unwanted = !config->watchdog.device;
+	policy->unwanted = !get_device(watchdog);
 	if (policy->unwanted)
 		policy->timeout_s = device->timeout_s;
 	watchdog->policy = policy;
@@ -155,7 +160,7 @@ static void wait_for_device(const char *device)
 static void report_open_failure(struct daemon_watchdog *watchdog, int r,
 				char error[EVENT_TEXT_SIZE])
 {
-	const char *device = watchdog->ctx->config->watchdog.device;
+	const char *device = get_device(watchdog);
 	char holder[48];
 
 	if (r == -EBUSY && watchdog_find_holder(device, holder, sizeof holder))
@@ -185,17 +190,18 @@ static int fail_if_watchdog_required(const struct daemon_watchdog *watchdog, int
 int watchdog_start(struct daemon_watchdog *watchdog)
 {
 	const struct config *config = watchdog->ctx->config;
+	const char *path = get_device(watchdog);
 	char error[EVENT_TEXT_SIZE] = "";
 	struct watchdog device;
 	int r;
 
 	if (adopt_inherited_watchdog(&device))
 		return arm_watchdog(watchdog, &device, true);
-	if (!config->watchdog.device)
+	if (!path)
 		return 0;
-	wait_for_device(config->watchdog.device);
-	r = watchdog_open(&watchdog_io_kernel, config->watchdog.device,
-			  get_configured_timeouts(config), &device, error);
+	wait_for_device(path);
+	r = watchdog_open(&watchdog_io_kernel, path, get_configured_timeouts(config), &device,
+			  error);
 	if (r >= 0)
 		return arm_watchdog(watchdog, &device, false);
 	report_open_failure(watchdog, r, error);
@@ -251,6 +257,11 @@ void watchdog_feed_if_allowed(struct daemon_watchdog *watchdog, bool progress)
 	log_watchdog_change(watchdog, watchdog_policy_update(watchdog->policy, &input));
 }
 
+bool watchdog_is_open(const struct daemon_watchdog *watchdog)
+{
+	return watchdog->policy && watchdog->policy->armed;
+}
+
 ha_time watchdog_deadline(const struct daemon_watchdog *watchdog)
 {
 	return watchdog->policy ? watchdog_policy_deadline(watchdog->policy) : HA_TIME_NEVER;
@@ -261,9 +272,8 @@ void watchdog_get_status(const struct daemon_watchdog *watchdog, ha_time now,
 {
 	const struct watchdog_policy *policy = watchdog->policy;
 
-	*ret = (struct watchdog_status){.device = watchdog->ctx->config->watchdog.device,
-					.identity = "",
-					.error = watchdog->error};
+	*ret = (struct watchdog_status){
+		.device = get_device(watchdog), .identity = "", .error = watchdog->error};
 	if (!policy || !policy->armed)
 		return;
 	ret->identity = policy->device.identity;

@@ -3,9 +3,9 @@
 #define HF_AGENT_DAEMON_FENCE_WATCHDOG_H
 
 /*
- * The daemon's watchdog, configured as agent.watchdog (docs/design/fencing.md, W1 to W5). This
- * module connects the device (lib/util/watchdog.c) and the feeding policy
- * (agent/daemon/fence/watchdog_policy.c) to the daemon.
+ * The daemon's watchdog (docs/design/fencing.md, W1 to W7). This module connects the device
+ * (lib/util/watchdog.c) and the feeding policy (agent/daemon/fence/watchdog_policy.c) to the
+ * daemon.
  */
 
 #include "agent/daemon/context.h"
@@ -47,6 +47,7 @@ _must_check_ int watchdog_start(struct daemon_watchdog *watchdog);
  * `progress` is true if the core has run since the last call and has no overdue deadline.
  */
 void watchdog_feed_if_allowed(struct daemon_watchdog *watchdog, bool progress);
+bool watchdog_is_open(const struct daemon_watchdog *watchdog);
 ha_time watchdog_deadline(const struct daemon_watchdog *watchdog);
 /*
  * Call this when the daemon exits. Disarms the watchdog only if the exit is `graceful` and the node

@@ -16,6 +16,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
 #include "lib/util/program.h"
+#include "lib/util/watchdog.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -148,6 +149,20 @@ static void probe_tiebreakers(const struct config *config, unsigned int tiebreak
 	}
 }
 
+/* Tests the device that this node would open with the cluster's watchdog (W7). */
+static void probe_watchdog(const struct config *config, struct config_report *report)
+{
+	unsigned int timeout_s = (unsigned int)(config->watchdog.timeout_us / USEC_PER_SEC);
+	const struct watchdog_times times = {.timeout_s = timeout_s, .max_s = timeout_s};
+	char errmsg[WATCHDOG_ERRMSG_SIZE];
+
+	if (!watchdog_is_usable(config->watchdog.device, times, errmsg))
+		config_report_error(report, config->watchdog.line,
+				    "cluster: watchdog: %s. See \"Enable the watchdog\" in the "
+				    "service guide",
+				    errmsg);
+}
+
 /* Counts the lines of `text` that also occur in `other`, and sets *first to the first of them. */
 static unsigned int count_common_lines(const char *text, const char *other, const char **first)
 {
@@ -222,6 +237,8 @@ static char *check_config_on_this_node(const char *text, const char *changes,
 	if (history)
 		warn_if_change_reverted(config, history, report);
 	probe_tiebreakers(config, tiebreakers, report);
+	if (tiebreakers & TIEBREAKER_WATCHDOG)
+		probe_watchdog(config, report);
 	disk_audit_changes(config, changes, report);
 	if (!(tiebreakers & TIEBREAKER_DISK))
 		config_check_quorum_device(config, report);

@@ -349,7 +349,8 @@ FIELD(plan_request, TEXT, url) /* of --check */
 FIELD(plan_request, FLAG, isolate)
 FIELD(plan_request, FLAG, clone)
 FIELD(plan_request, FLAG, manual_mode)
-FIELD(plan_request, TEXT, not_isolated_because) /* leaves out best-effort isolation (K26) */
+FIELD(plan_request, TEXT, not_isolated_because) /* leaves out isolation that is optional (K26) */
+FIELD(plan_request, FLAG, no_restart)
 FIELD(plan_request, FLAG, read_only_shares)
 FIELD(plan_request, FLAG, delay_needs_parking) /* A node has version 0.10.0. */
 FIELD(plan_request, FLAG, lacks_restart_limit) /* A node rejects the group's key `restarts`. */
@@ -397,8 +398,9 @@ FIELD(plan, STRINGS, nodes) /* that can run the group */
 FIELD(plan, TEXT, protection) /* isolation, watchdog, fencing, clone or none */
 FIELD(plan, FLAG, isolated)
 FIELD(plan, FLAG, best_effort) /* The isolation only serves parking (K26). */
-FIELD(plan, FLAG, needs_isolation) /* The cluster allows only this plan, which needs consent. */
-FIELD(plan, FLAG, needs_clone) /* likewise */
+FIELD(plan, FLAG, prefers_isolation) /* The watchdog could protect the service instead. */
+FIELD(plan, FLAG, needs_isolation) /* The cluster has no other protection. */
+FIELD(plan, FLAG, needs_clone) /* The cluster allows only this plan, which needs consent. */
 /* The plan has only `text`, which turns the manual mode on. The service is planned from that. */
 FIELD(plan, FLAG, needs_manual_mode)
 FIELD(plan, FLAG, is_manual) /* The cluster is in manual mode with this plan. */

@@ -901,6 +901,27 @@ static struct plan plan_acceptance(struct service *s, const struct resource_conf
 	return plan;
 }
 
+/*
+ * Replaces the watchdog by isolation if that spares the cluster the wait for watchdogs. A shared
+ * disk would need a reservation, which its storage may lack, and a running instance a restart.
+ */
+static bool prefer_isolation(struct service *s, struct plan *plan)
+{
+	struct plan isolated;
+
+	if (strcmp(plan->protection, "watchdog") != 0 || *s->in.not_isolated_because ||
+	    *s->in.disk || s->in.no_restart)
+		return false;
+	each_item (entry, s->in.units)
+		if (unit_has_suffix(entry->unit, ".timer"))
+			return false;
+	if (!try_mode(s, MODE_ISOLATE, &isolated) || isolated.waits_for_watchdog)
+		return false;
+	*plan = isolated;
+	plan->prefers_isolation = true;
+	return true;
+}
+
 /* Adds best-effort isolation to the plan if that lets the group be parked (K26). */
 static void isolate_for_parking(struct service *s, struct plan *plan)
 {
@@ -923,7 +944,7 @@ static void check_new_units(const struct service *s)
 			       existing->name, s->config->groups[existing->group].name);
 		if (s->in.isolate && unit_has_suffix(entry->unit, ".timer"))
 			refuse("NotChanged",
-			       "the jobs of %s cannot be isolated. Set up fencing or watchdogs, or "
+			       "the jobs of %s cannot be isolated. Enable the watchdog, or "
 			       "run that timer on all nodes. See \"Timers and other jobs\" in the "
 			       "service guide",
 			       entry->unit);
@@ -975,7 +996,8 @@ static struct plan plan_addition(struct service *s)
 	if (s->in.clone)
 		return plan_mode(s, MODE_CLONE);
 	if (try_mode(s, MODE_PLAIN, &plan)) {
-		isolate_for_parking(s, &plan);
+		if (!prefer_isolation(s, &plan))
+			isolate_for_parking(s, &plan);
 	} else if (arbiter) {
 		plan = plan_mode(s, MODE_CLONE);
 		plan.needs_clone = true;
