@@ -125,7 +125,7 @@ class SharedDisk(Gateway):
         self.enable_watchdogs()
 
     def adapt(self, guide):
-        guide.substitute('/dev/watchdog', WATCHDOG)
+        guide.substitute('watchdog = true', f'watchdog = "{WATCHDOG}"')
         guide.substitute('files.service', f'{self.unit}.service')
 
     def follow_guide(self):
@@ -151,7 +151,7 @@ class QuorumDisk(SharedDisk):
 
     def adapt(self, guide):
         config = next(block.text for block in guide.blocks if 'quorum_disk' in block.text)
-        guide.substitute(config, re.sub(r'(?m)^agent = .*', '', config.partition('groups = ')[0]))
+        guide.substitute(config, config.partition('groups = ')[0].replace(' watchdog = true;', ''))
 
     def add_service(self):
         Isolation.add_service(self)
