@@ -557,13 +557,14 @@ class Cib(Constraints):
             self.report_not_imported(
                 pair,
                 'a failed resource is restarted once on the same node before its group fails over. '
-                'Pacemaker moves the resource at the first failure',
+                'Pacemaker moves the resource at the first failure; for that, set restarts = 0 in '
+                'the group',
             )
         elif limit > 10:
             self.report_not_imported(
                 pair,
                 'a failed resource is restarted once, and then its group fails over. For more '
-                'restarts, set start_retries',
+                'restarts, set the key restarts of the group',
             )
         elif made:
             made['start_retries'] = max(limit - 1, made.get('start_retries') or 0)
