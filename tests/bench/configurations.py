@@ -39,7 +39,7 @@ class Isolation(Rig):
     def enable_watchdogs(self):
         blocks = read_blocks(self.docs / 'service.md')
         commands = next(block.text for block in blocks if block.action == 'custom')
-        self.run('n1', commands.replace('true', f'"{WATCHDOG}"'.replace('/', r'\/')))
+        self.run('n1', commands.replace('true', f'{WATCHDOG} --yes'))
         self.wait_healthy()
 
     def configure(self):

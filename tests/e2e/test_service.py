@@ -27,6 +27,8 @@ groups = (
 """
 SERVER = '/usr/bin/python3 -m http.server --directory /etc'
 ADD = 'holdfast service add app --address 10.0.0.100/24'
+ENABLE_WATCHDOG = 'holdfast set cluster watchdog=true --yes'
+DISABLE_WATCHDOG = 'holdfast set cluster watchdog=false --yes'
 CHECK = '--check http://10.0.0.100:8080/'
 MOUNT_FUSE = 'mount -i -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0 nas /home 3<>/dev/fuse'
 # Works as an init script and as an OCF agent. /opt/command is the server.
@@ -249,15 +251,11 @@ def test_first_watchdog_service_needs_no_cluster_stop(use_cluster):
     output = c.run('n1', 'holdfast service add second --check none')
     assert 'needs a packet socket' in output and 'the watchdog resets' in output, output
     c.wait_healthy()
-    c.refuses(switch_watchdog('s|watchdog = true|watchdog = false|'), 'watchdog')
+    c.refuses(DISABLE_WATCHDOG, 'watchdog')
     c.run('n1', 'holdfast service remove second --yes')
-    c.run('n1', switch_watchdog('s|watchdog = true|watchdog = false|'))
+    c.run('n1', DISABLE_WATCHDOG)
     c.wait_healthy()
     assert c.main_pid(owner) == before
-
-
-def switch_watchdog(edit='s/^cluster = {/& watchdog = true;/'):
-    return f"sed '{edit}' {CONFIG} >new.conf; holdfast config apply new.conf"
 
 
 @pytest.mark.slow
@@ -266,16 +264,16 @@ def test_watchdog_is_enabled_on_all_nodes_or_on_none(use_cluster):
     c.add_watchdogs()
     c.run('n3', 'rm /dev/watchdog')  # A witness needs none.
     c.run('n2', 'mv /dev/watchdog /dev/later')
-    c.refuses(switch_watchdog(), 'n2.*cannot open /dev/watchdog')
+    c.refuses(ENABLE_WATCHDOG, 'n2.*cannot open /dev/watchdog')
     c.run('n2', 'ln -s null /dev/watchdog')
-    c.refuses(switch_watchdog(), 'n2.*/dev/watchdog is (not a watchdog|in use)')
+    c.refuses(ENABLE_WATCHDOG, 'n2.*/dev/watchdog is (not a watchdog|in use)')
     c.run('n2', 'mv /dev/later /dev/watchdog; systemctl stop holdfast')
-    c.refuses(switch_watchdog(), 'watchdog of n2 cannot be tested')
+    c.refuses(ENABLE_WATCHDOG, 'watchdog of n2 cannot be tested')
     assert not c.events('n1', 'watchdog-armed')
 
     c.run('n2', 'systemctl start holdfast')
     c.wait_healthy()
-    c.run('n1', switch_watchdog())
+    c.run('n1', ENABLE_WATCHDOG)
     c.wait_healthy()
     for node, state in ('n1', 'armed'), ('n2', 'armed'), ('n3', 'off'):
         assert json.loads(c.run(node, 'holdfast status --json'))['watchdog']['state'] == state
