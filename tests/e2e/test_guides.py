@@ -133,10 +133,16 @@ def test_twelve_tasks(use_cluster):
         assert owner() == 'n2'
         guide.through('8. Ban it from a node')
         assert owner() == 'n1'
-        guide.through('10. Keep two services apart, or together')
+        guide.through('9. Keep two services apart, or together')
         assert owner('memcached') != owner()
         c.wait_healthy()
+        c.add_watchdogs()
+        before, node = instance(), owner('memcached')
+        process = c.run(node, 'systemctl show -P MainPID memcached')
+        guide.through('10. Enable the watchdog on all nodes')
+        assert instance() == before and c.status('n1')['watchdog']
         assert guide.through('11. Report the downtime').count(' crash ') == 3
+    assert c.run(node, 'systemctl show -P MainPID memcached') == process
     assert 'memcached' not in c.run('n1', 'holdfast service list')
 
 
