@@ -298,6 +298,23 @@ const json_t *call_get_status_with_services(struct cli *cli, uint64_t timeout_us
 	return json_object_get(call_agent(cli, "GetStatus", parameters, timeout_us), "status");
 }
 
+const json_t *call_status_find_service(const json_t *status, const char *name)
+{
+	const json_t *service = field_find_by_name(status, "services", name);
+	size_t n = strlen(name);
+
+	if (service)
+		return service;
+	field_each (service, status, "services") {
+		const char *unit = field_get_string(service, "unit");
+
+		if (n && strncmp(unit, name, n) == 0 &&
+		    (!unit[n] || strcmp(unit + n, ".service") == 0))
+			return service;
+	}
+	return NULL;
+}
+
 bool call_status_has_problem(const json_t *status, const char *code)
 {
 	const json_t *problem;

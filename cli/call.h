@@ -43,6 +43,8 @@ enum cli_exit call_and_print_pairing_key(struct cli *cli, const char *method, js
 json_t *call_get_status(struct cli *cli);
 /* Likewise, with the list "services" unless the daemon is too old. It is never freed. */
 const json_t *call_get_status_with_services(struct cli *cli, uint64_t timeout_us);
+/* Finds a service in the status by its name or its unit. Returns NULL if there is none. */
+const json_t *call_status_find_service(const json_t *status, const char *name);
 /* Returns whether the verdict has a problem with this code (docs/problems.md). */
 bool call_status_has_problem(const json_t *status, const char *code);
 /*

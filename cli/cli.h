@@ -153,8 +153,6 @@ const char *cli_skip_placeholder(const char *arguments);
 
 /* Replaces each name of a service in `args` with the object that its placeholder asks for. */
 void cli_resolve_names(struct cli *cli, const struct cli_command *command, struct cli_args *args);
-/* Finds a service in the status by its name or its unit. Returns NULL if there is none. */
-const json_t *cli_find_service(const json_t *status, const char *name);
 
 /* Returns the value of the command's option `name`, or NULL if the option was not given. */
 const char *cli_option_value(const struct cli_args *args, const char *name);

@@ -51,23 +51,6 @@ static const struct name_kind *find_kind(const char *text)
 	return NULL;
 }
 
-const json_t *cli_find_service(const json_t *status, const char *name)
-{
-	const json_t *service = field_find_by_name(status, "services", name);
-	size_t n = strlen(name);
-
-	if (service)
-		return service;
-	field_each (service, status, "services") {
-		const char *unit = field_get_string(service, "unit");
-
-		if (n && strncmp(unit, name, n) == 0 &&
-		    (!unit[n] || strcmp(unit + n, ".service") == 0))
-			return service;
-	}
-	return NULL;
-}
-
 /* Returns the only name in a field of the service, or NULL. */
 static const char *get_only_name(const json_t *service, const char *field)
 {
@@ -105,7 +88,7 @@ static const char *resolve_name(struct resolver *r, const struct name_kind *kind
 	for (const char *const *list = kind->lists; *list; list++)
 		if (field_find_by_name(r->status, *list, name))
 			return name;
-	service = cli_find_service(r->status, name);
+	service = call_status_find_service(r->status, name);
 	found = get_only_name(service, kind->field);
 	if (!found) {
 		if (!r->cli->meant_name)

@@ -271,7 +271,7 @@ struct core_event {
 			/*
 			 * Properties of the staged configuration. `abandoned`: its client has given
 			 * up (C7). `changes_members`: it changes nodes or votes.
-			 * `changes_takeover`: it changes the setting `takeover` (J9).
+			 * `changes_takeover`: it changes `takeover` (J9) or the margin (J11).
 			 */
 			bool abandoned, changes_members, changes_takeover;
 			node_mask removes; /* the nodes that the configuration removes (J8) */

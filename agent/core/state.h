@@ -1060,7 +1060,7 @@ struct core_reconfig_state {
 	uint64_t ready_hash;
 	/* The prepared configuration has other nodes or votes (J3). */
 	bool changes_members;
-	/* The prepared configuration has another `takeover` setting (J9). */
+	/* The prepared configuration has another `takeover`, or margin for watchdogs (J9, J11). */
 	bool changes_takeover;
 	/* The nodes that the prepared configuration removes (J8). */
 	node_mask removes;

@@ -21,7 +21,7 @@ static const json_t *get_services(struct cli *cli)
 
 static const json_t *require_service(struct cli *cli, const json_t *status, const char *name)
 {
-	const json_t *service = cli_find_service(status, name);
+	const json_t *service = call_status_find_service(status, name);
 
 	if (service)
 		return service;

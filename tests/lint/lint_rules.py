@@ -31,7 +31,7 @@ PURE_FILES = '''agent/core/*.c lib/events/*.c lib/util/conftext.c lib/util/diges
     disk/volume/drbd_events.c disk/volume/plan.c hb/wire/wire*.c agent/manager/report/health*.c
     agent/manager/report/timeline*.c lib/status/event_names.c agent/helpers/monitor/plan.c
     agent/helpers/monitor/parse.c agent/drivers/postgres/fsm.c hb/wire/witness*.c
-    lib/util/hex.c'''.split()
+    lib/util/hex.c agent/manager/report/history.c agent/manager/report/history_report.c'''.split()
 PURE_FUNCTIONS = re.compile(
     'mem(cpy|set|cmp|move|r?chr)|str(n?[cl]|p|r|s)[a-z]*|strerrordesc_np|__(mem|str)[a-z]+_chk|'
     '__v?snprintf_chk|v?snprintf|(__isoc(99|23)_)?sscanf|__assert_fail|__stack_chk_fail|'

@@ -30,7 +30,7 @@ static inline void init_idle_api(struct daemon_context *host)
 	void *idle = zero;
 
 	kernel.ctx = watchdog.ctx = host;
-	obstacles = (struct prereqs){0};
+	obstacles = (struct prereqs){.fill.ctx = host};
 	api = (struct api){.ctx = host,
 			   .config_txn = idle,
 			   .arbiters = idle,

@@ -137,7 +137,7 @@ static int setup(void **)
 				 .n_resources = 2,
 				 .resources = {{.type = &type, .fip = &fip}, {.type = &type}}};
 	ctx = (struct daemon_context){.config = &config, .self = SELF, .post_event = record_report};
-	prereqs = (struct prereqs){.ctx = &ctx, .standby.ctx = &ctx};
+	prereqs = (struct prereqs){.ctx = &ctx, .standby.ctx = &ctx, .fill.ctx = &ctx};
 	fake.filtered = true;
 	return 0;
 }

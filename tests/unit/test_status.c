@@ -29,6 +29,7 @@ static const struct {
 	{"Monitor", fields_of_monitor},
 	{"MonitorStatistics", fields_of_statistics},
 	{"Exclusion", fields_of_exclusion},
+	{"Service", fields_of_service},
 	{"Volume", fields_of_volume},
 	{"Replica", fields_of_replica},
 	{"Pair", fields_of_pair},
@@ -76,7 +77,7 @@ static const struct status_field *find_field(const struct status_field *fields, 
 static size_t check_varlink_type(const char *type, const struct status_field *fields)
 {
 	static const char *const lists[] = {"nodes",	  "groups",  "resources", "monitors",
-					    "exclusions", "volumes", "databases"};
+					    "exclusions", "volumes", "databases", "services"};
 	char start[64], name[64], kind[64];
 	size_t n = 0, skip = 0;
 	const char *at;

@@ -162,7 +162,7 @@ void history_sum(const struct history *history, const struct history_query *quer
 			ret->unnoticed_us += entry->unnoticed_us;
 		ret->unconfirmed_us += entry->unconfirmed_us < us ? entry->unconfirmed_us : us;
 	}
-	ret->blind_us = measure_union_us(blind, n_blind);
+	ret->blind_us = n_blind ? measure_union_us(blind, n_blind) : 0;
 }
 
 const struct history_entry *history_find_last(const struct history *history,

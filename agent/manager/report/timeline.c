@@ -42,11 +42,6 @@ static uint64_t get_causing_monitor(const struct timeline_context *ctx, const st
 	}
 }
 
-bool timeline_is_restart_event(const struct event *e)
-{
-	return e->id == EVENT_MONITOR_RESTART && e->group != UINT16_MAX;
-}
-
 /*
  * Returns the next restart or failover that the monitor in `record` triggered on the same node, or
  * `record` itself if there was none.
@@ -187,11 +182,6 @@ static const struct event_record *find_failed_check(const struct timeline_contex
 
 /* ---- Choosing the central event (anchor) of a timeline ---- */
 
-bool timeline_is_placement(const struct event_record *r)
-{
-	return r->event.id == EVENT_GROUP_PLACED && r->event.node != NODE_NONE;
-}
-
 /* Returns true if the group was blocked and has not been placed since. */
 static bool is_group_still_blocked(const struct timeline_source *source,
 				   const struct event_record *blocked)
@@ -207,35 +197,6 @@ static bool is_group_still_blocked(const struct timeline_source *source,
 			return false;
 	}
 	return true;
-}
-
-static bool is_client_link_event(const struct event_record *r, uint16_t id)
-{
-	return r->event.id == id && r->event.arg[0] == PREREQ_NO_LINK;
-}
-
-const struct event_record *timeline_find_link_recovery(const struct timeline_source *source,
-						       const struct event_record *record)
-{
-	bool end = is_client_link_event(record, EVENT_PREREQUISITE_MET);
-
-	if (end)
-		return record->event.arg[1] ? record : NULL;
-	if (!is_client_link_event(record, EVENT_PREREQUISITE_UNMET))
-		return NULL;
-	for (size_t i = 0; i < source->n; i++) {
-		const struct event_record *r = &source->records[i];
-
-		if (r->event.group == record->event.group &&
-		    r->event.origin == record->event.origin &&
-		    r->origin_incarnation == record->origin_incarnation &&
-		    r->origin_number > record->origin_number &&
-		    (r->event.id == EVENT_PREREQUISITE_MET || r->event.id == EVENT_GROUP_STOPPING))
-			return is_client_link_event(r, EVENT_PREREQUISITE_MET) && r->event.arg[1]
-				       ? r
-				       : NULL;
-	}
-	return NULL;
 }
 
 /* ---- The latest failover ---- */
@@ -474,8 +435,9 @@ static bool is_service_fault(const struct timeline_context *ctx, const struct ev
 {
 	if (r->event.id == EVENT_MONITOR_ERROR)
 		return is_involved_monitor_event(ctx, &r->event);
-	return r->event.group == ctx->group && (r->event.id == EVENT_RESOURCE_LOST ||
-						is_client_link_event(r, EVENT_PREREQUISITE_UNMET));
+	return r->event.group == ctx->group &&
+	       (r->event.id == EVENT_RESOURCE_LOST ||
+		timeline_is_client_link_event(r, EVENT_PREREQUISITE_UNMET));
 }
 
 /*
@@ -515,7 +477,7 @@ static bool was_fault_cleared(const struct timeline_context *ctx, const struct e
 		if (!was_logged_while_serving(ctx, r, before_us, &at))
 			continue;
 		if (e->group == ctx->group &&
-		    (link ? is_client_link_event(r, EVENT_PREREQUISITE_MET)
+		    (link ? timeline_is_client_link_event(r, EVENT_PREREQUISITE_MET)
 			  : e->id == EVENT_RESOURCE_ONLINE))
 			return true;
 		if (fault->event.id == EVENT_RESOURCE_LOST &&
@@ -1044,7 +1006,7 @@ static const struct event_record *find_link_or_disk_loss(const struct timeline_c
 	for (size_t i = 0; i < ctx->source->n; i++) {
 		const struct event_record *r = &ctx->source->records[i];
 
-		if ((is_client_link_event(r, EVENT_PREREQUISITE_UNMET) ||
+		if ((timeline_is_client_link_event(r, EVENT_PREREQUISITE_UNMET) ||
 		     r->event.id == EVENT_STORAGE_HANDOVER) &&
 		    r->event.group == ctx->group && r->event.origin == ctx->lost &&
 		    timeline_clock_convert(&ctx->clock, r, &at) && at <= anchor + SLACK_US &&

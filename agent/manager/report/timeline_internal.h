@@ -203,6 +203,8 @@ bool timeline_command_was_rejected(const struct timeline_context *ctx,
  */
 const struct event_record *timeline_find_link_recovery(const struct timeline_source *source,
 						       const struct event_record *record);
+/* Returns true if the event has this id, and concerns the link to the clients. */
+bool timeline_is_client_link_event(const struct event_record *record, uint16_t id);
 /* Returns true if the event assigns a group to a node. */
 bool timeline_is_placement(const struct event_record *record);
 
