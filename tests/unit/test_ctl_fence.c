@@ -301,6 +301,11 @@ FAKE(uint64_t, event_ring_end_position)(const struct event_ring *)
 	return 1;
 }
 
+FAKE(uint64_t, event_ring_find_above)(const struct event_ring *, uint64_t)
+{
+	return 0;
+}
+
 FAKE(bool, event_ring_read)(const struct event_ring *, uint64_t, struct event_record *ret)
 {
 	const struct event_names names = config_event_names(&config);
