@@ -115,7 +115,7 @@ static json_t *totals_to_json(const struct request_context *req, const struct hi
 	last = history_find_last(history, &ever);
 	return json_pack("{s:o, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:o}", "name",
 			 status_string_to_json(name), "recorded_us", (json_int_t)recorded_us,
-			 "interruptions", (json_int_t)(sum.n_planned + sum.n_unplanned),
+			 "interruptions", (json_int_t)sum.n_planned + sum.n_unplanned,
 			 "planned_interruptions", (json_int_t)sum.n_planned, "planned_us",
 			 (json_int_t)sum.planned_us, "unplanned_us", (json_int_t)sum.unplanned_us,
 			 "unnoticed_us", (json_int_t)sum.unnoticed_us, "unconfirmed_us",

@@ -30,7 +30,7 @@ static void add_data(const struct config *config, uint16_t index, struct status_
 static void add_resources(const struct config *config, const struct config_service *from,
 			  struct status_service *service)
 {
-	const struct resource_config *protected = NULL;
+	const struct resource_config *judged = NULL;
 
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *r = &config->resources[i];
@@ -39,8 +39,8 @@ static void add_resources(const struct config *config, const struct config_servi
 		if (!config_service_has_resource(config, from, i))
 			continue;
 		/* Each resource follows those on which it depends. */
-		if (!protected || !r->fip)
-		protected = r;
+		if (!judged || !r->fip)
+			judged = r;
 		if (r->fip) {
 			r->type->describe(config, r, address);
 			append_text(service->addresses, address);
@@ -48,11 +48,11 @@ static void add_resources(const struct config *config, const struct config_servi
 		add_data(config, i, service);
 	}
 	if (from->resource != UINT16_MAX) {
-		protected = &config->resources[from->resource];
-		service->resource = protected->name;
-		service->unit = protected->type->get_unit(protected);
+		judged = &config->resources[from->resource];
+		service->resource = judged->name;
+		service->unit = judged->type->get_unit(judged);
 	}
-	service->protection = config_name_protection(config, protected);
+	service->protection = config_name_protection(config, judged);
 }
 
 static void add_monitors(const struct config *config, const struct config_service *from,

@@ -473,22 +473,22 @@ static void add_key(const struct config *config, struct settings_target target,
 		(void)json_object_set_new(keys, name, describe_key(config, target, key, name));
 }
 
-json_t *config_settings_describe(const struct config *config, const char *name,
+json_t *config_settings_describe(const struct config *config, const char *object,
 				 struct config_settings_error *error)
 {
 	static struct target_list targets;
 	json_auto_t *keys = json_object();
-	struct settings_object object;
+	struct settings_object found;
 	json_t *list, *entry;
 	const char *key_name;
 
-	if (find_object(config, name, &object, error) < 0)
+	if (find_object(config, object, &found, error) < 0)
 		return NULL;
-	for (size_t i = 0; object.is_service && settings_shortcuts[i]; i++)
+	for (size_t i = 0; found.is_service && settings_shortcuts[i]; i++)
 		(void)json_object_set_new(
 			keys, settings_shortcuts[i]->name,
-			describe_shortcut(config, &object.service, settings_shortcuts[i]));
-	list_targets(config, &object, &targets);
+			describe_shortcut(config, &found.service, settings_shortcuts[i]));
+	list_targets(config, &found, &targets);
 	for (const struct settings_target *t = targets.items; t < targets.items + targets.n; t++)
 		for (const struct config_key *key = NULL;
 		     (key = config_key_next(t->section, t->object, key));)

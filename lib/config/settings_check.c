@@ -142,17 +142,16 @@ static int parse_check(struct settings_edit *edit, const char *value,
 static int add_monitor(struct settings_edit *edit, const char *name, enum monitor_type type)
 {
 	const struct config_service *service = &edit->object.service;
-	const struct resource_config *main_resource =
-		service->resource != UINT16_MAX ? &edit->config->resources[service->resource]
-						: NULL;
-	bool is_clone = main_resource && main_resource->everywhere, is_http = type == MONITOR_HTTP;
+	const struct resource_config *resources = edit->config->resources;
+	bool has_unit = service->resource != UINT16_MAX, is_http = type == MONITOR_HTTP;
+	bool is_clone = has_unit && resources[service->resource].everywhere;
 	bool needs_limit = !is_clone && !edit->config->groups[service->group].limits_restarts;
-	_cleanup_free_ char *entry = confwrite_format(
-		needs_limit ? NEW_MONITOR " restarts = 1; }" : NEW_MONITOR " }",
-		config_monitor_type_to_string(type), name,
-		main_resource && !is_clone ? main_resource->name
-					   : settings_get_name(edit->object.target),
-		is_http ? 5U : 15U, is_http ? 4U : 8U);
+	_cleanup_free_ char *entry =
+		confwrite_format(needs_limit ? NEW_MONITOR " restarts = 1; }" : NEW_MONITOR " }",
+				 config_monitor_type_to_string(type), name,
+				 has_unit && !is_clone ? resources[service->resource].name
+						       : settings_get_name(edit->object.target),
+				 is_http ? 5U : 15U, is_http ? 4U : 8U);
 
 	return settings_take_text(
 		edit, entry ? config_text_add_entry(edit->text, NULL, "monitors", entry) : NULL);

@@ -309,7 +309,7 @@ static bool is_watchdog_device(dev_t device)
 bool watchdog_is_usable(const char *path, struct watchdog_times times,
 			char error[WATCHDOG_ERRMSG_SIZE])
 {
-	struct watchdog device;
+	struct watchdog device = {.io = &watchdog_io_kernel, .fd = -1};
 	char holder[48];
 	struct stat st;
 

@@ -67,7 +67,8 @@ static bool has_address(const struct config *config, const struct net_fip_config
 		const struct net_fip_config *other = config->resources[i].fip;
 
 		if (other && other->family == fip->family &&
-		    memcmp(&other->address, &fip->address, sizeof fip->address) == 0)
+		    memcmp(&other->address.v6, &fip->address.v6, fip->family == AF_INET ? 4 : 16) ==
+			    0)
 			return true;
 	}
 	return false;

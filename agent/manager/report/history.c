@@ -411,15 +411,15 @@ static void set_command_cause(struct history_entry *entry, const char *command,
 static void begin_stop_by_command(struct pass *p, struct history_group *g)
 {
 	const struct dated_record *received = find_earlier(p, g->served_us, is_group_command);
-	const struct event *command = received ? &received->record->event : NULL;
 	enum history_kind kind = HISTORY_STOP;
 	const char *name = "group stop";
 	struct history_entry *entry;
 
-	if (command && command->arg[0] != REQUEST_GROUP_STOP) {
+	if (received && received->record->event.arg[0] != REQUEST_GROUP_STOP) {
 		kind = HISTORY_MOVE;
-		name = command->arg[0] == REQUEST_GROUP_MOVE ? "group move" : "node standby";
-	} else if (command && command->arg[3]) {
+		name = received->record->event.arg[0] == REQUEST_GROUP_MOVE ? "group move"
+									    : "node standby";
+	} else if (received && received->record->event.arg[3]) {
 		kind = HISTORY_RESTART;
 		name = "group restart";
 	}
@@ -844,13 +844,14 @@ static void on_prerequisite_changed(struct pass *p, struct history_group *g)
 {
 	const struct event *e = p->event;
 	bool is_lost = e->id == EVENT_PREREQUISITE_UNMET && e->arg[0] == PREREQ_NO_LINK;
-	bool serves = is_owner(g, p->origin) && g->online;
 	struct history_entry *entry = NULL;
+	bool serves;
 
 	if (is_lost)
 		(void)add_to_list(g->cut_off, p->origin->name);
 	else
 		remove_from_list(g->cut_off, p->origin->name);
+	serves = is_owner(g, p->origin) && g->online;
 	if (serves)
 		follow_package_upgrade(p, g);
 	/* The owner reports a short loss of the link only when it has ended. */

@@ -136,7 +136,7 @@ static int64_t measure_union_us(struct period *periods, size_t n)
 void history_sum(const struct history *history, const struct history_query *query,
 		 struct history_totals *ret)
 {
-	struct period blind[HISTORY_ENTRIES_MAX];
+	struct period blind[HISTORY_ENTRIES_MAX] = {};
 	size_t n_blind = 0;
 
 	*ret = (struct history_totals){0};
@@ -162,7 +162,7 @@ void history_sum(const struct history *history, const struct history_query *quer
 			ret->unnoticed_us += entry->unnoticed_us;
 		ret->unconfirmed_us += entry->unconfirmed_us < us ? entry->unconfirmed_us : us;
 	}
-	ret->blind_us = n_blind ? measure_union_us(blind, n_blind) : 0;
+	ret->blind_us = measure_union_us(blind, n_blind);
 }
 
 const struct history_entry *history_find_last(const struct history *history,

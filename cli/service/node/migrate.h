@@ -19,7 +19,7 @@ void migrate_run_or_fail(json_t *words);
 /* Returns the path of a program as a new reference, or fails the step with the package's name. */
 json_t *migrate_find_program(const char *name, const char *package);
 /* Fills in the sizes, the number of files and the time of the last change. */
-struct directory_contents migrate_measure(const char *directory);
+struct directory_contents migrate_measure(const char *path);
 /* Fails the step unless `directory` is a mount point that only root can rename. */
 void migrate_check_mounted_directory(const char *directory);
 /* Appends ORIGINAL_SUFFIX, and if necessary a number. Returns 0, or -1 with errno. */
