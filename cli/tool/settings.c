@@ -202,19 +202,36 @@ static node_mask read_usable_nodes(const struct move_plan *plan, uint16_t group)
 	return usable;
 }
 
+/*
+ * A group does not fail back from a node that an earlier command has named (G9), which includes a
+ * restart. A new preference is the later wish.
+ */
+static bool has_new_preference(const struct move_plan *plan, uint16_t group)
+{
+	const struct group_config *old = &plan->active->groups[group];
+	const struct group_config *next = &plan->next->groups[group];
+
+	return next->failback && !next->has_priorities && plan->after[group] != NODE_NONE &&
+	       (!old->failback || old->nodes[0] != next->nodes[0]);
+}
+
 /* A rule that was violated before is no reason to interrupt a service for an unrelated change. */
 static void plan_move(struct move_plan *plan, uint16_t group)
 {
 	const struct config *config = plan->next;
 	struct config_violation now = config_find_violation(config, plan->after, group),
 				old = config_find_violation(plan->active, plan->before, group);
+	bool is_violated =
+		now.kind != VIOLATION_NONE && (now.kind != old.kind || now.other != old.other);
 	uint8_t origin[GROUPS_MAX], node;
 	json_t *along;
 
-	if (now.kind == VIOLATION_NONE || (now.kind == old.kind && now.other == old.other))
+	if (!is_violated && !has_new_preference(plan, group))
 		return;
 	memcpy(origin, plan->after, sizeof origin);
 	node = config_plan_correction(config, plan->after, group, read_usable_nodes(plan, group));
+	if (!is_violated && (node == NODE_NONE || node == origin[group]))
+		return;
 	along = json_array();
 	for (uint16_t g = 0; g < config->n_groups; g++)
 		if (g != group && origin[g] != plan->after[g])

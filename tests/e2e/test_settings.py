@@ -148,6 +148,10 @@ def test_failback_is_predicted(c):
     c.wait_healthy()
     assert 'web will move from n2 to n1' in c.run('n2', 'holdfast set app failback=auto --yes')
     c.wait_group('n2', 'web', current=['n1'])
+    # A command has named n1, so the cluster would not fail back by itself.
+    c.run('n2', 'holdfast group move shop n1; holdfast service restart shop')
+    c.run('n2', 'holdfast set shop nodes=n2,n1 failback=auto --yes')
+    assert service(c, 'shop')['node'] == 'n2'
 
 
 def test_ban_of_a_database_names_its_replica(use_cluster):
