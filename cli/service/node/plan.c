@@ -1224,6 +1224,20 @@ static void plan_handover(const struct service *s, const struct resource_config 
 	}
 }
 
+/* An exclusion has no meaning without the group. If this fails, the removal reports the rule. */
+static void leave_exclusions(char **text, const char *group)
+{
+	const struct config_settings_change change = {
+		.object = message_format("group:%s", group), .assignments = {{"apart"}}, .n = 1};
+	struct config_settings_error error;
+	char *edited;
+
+	if (config_settings_edit(*text, &change, &edited, &error) < 0)
+		return;
+	free(*text);
+	*text = edited;
+}
+
 static struct plan plan_removal(struct service *s)
 {
 	const struct config *config = s->config;
