@@ -4,6 +4,7 @@
 #include "cli/tool/tools.h"
 #include "include/config.h"
 #include "include/config_mounts.h"
+#include "include/config_settings.h"
 #include "include/ipc/volume.h"
 #include "include/net.h"
 #include "include/resource_type.h"
@@ -1259,6 +1260,8 @@ static struct plan plan_removal(struct service *s)
 	/* A service that keeps running needs the addresses and disks that it has used. */
 	whole = is_group_of_service(s, unit) ||
 		(s->in.keep_running && is_only_user_of_group(s, unit));
+	if (whole)
+		leave_exclusions(&text, group);
 	for (size_t i = 0; (m = config_get_object(config, CONFIG_MONITOR, i)); i++)
 		if (is_monitor_of_service(s, m, unit, whole))
 			remove_entry(&text, NULL, "monitors", m->name);
