@@ -108,6 +108,13 @@ story a blackout counts from the last sign of life, if there is one
 	call last_sign_of_life 600s; record() = 2; entry 0 is NO_DAEMON from 600s for 300s
 	entry 1 is BLACKOUT from 600s for 305s; entry_of(1).unconfirmed_us = 300s
 
+story the events of a daemon before its start are no sign of life of the previous one
+	web runs on n0; at 899999ms n0 logs WATCHDOG_ARMED
+	at 900s n0 logs AGENT_STARTED with arg[0]=2 arg[1]=99
+	at 905s n0 has web GROUP_ONLINE; call reboot n0 2
+	call last_sign_of_life 600s; record() = 2; entry 0 is NO_DAEMON from 600s for 300s
+	entry 1 is BLACKOUT from 600s for 305s
+
 story a lost client link counts until the switch forwards again
 	web runs on n0; at 10300ms n0 has web PREREQUISITE_UNMET with arg[0]=PREREQ_NO_LINK arg[1]=300ms
 	at 12s n0 has web PREREQUISITE_MET with arg[0]=PREREQ_NO_LINK arg[1]=2s

@@ -1182,6 +1182,21 @@ static void note_signs_of_life(struct pass *p)
 	}
 }
 
+/*
+ * A new daemon logs some events before its start, such as that of its watchdog. They must not count
+ * as a sign of life of the previous daemon.
+ */
+static bool precedes_daemon_start(const struct pass *p, const struct event_record *r)
+{
+	const struct dated_record *start;
+
+	if (p->origin->incarnation == (int64_t)r->origin_incarnation)
+		return false;
+	start = find_later(p, START_US, is_daemon_start);
+	return start && start->record != r && start->record->event.id == EVENT_AGENT_STARTED &&
+	       start->record->origin_incarnation == r->origin_incarnation;
+}
+
 static void add_event(struct pass *p)
 {
 	const struct event_record *r = p->records[p->index].record;
@@ -1193,7 +1208,7 @@ static void add_event(struct pass *p)
 	/* An event that arrives after its time has been folded can only count from now on. */
 	p->now_us = later_of(p->records[p->index].at_us, h->now_us);
 	p->origin = find_or_add_node(h, name_of(p, NAMED_NODE, r->event.origin));
-	if (!p->origin)
+	if (!p->origin || precedes_daemon_start(p, r))
 		return;
 	h->since_us = h->since_us ?: p->now_us;
 	note_signs_of_life(p);
