@@ -69,6 +69,8 @@ soak/volume: deb ## a database on a replicated volume, in virtual machines with 
 san_lab = $(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-san REPS=$(REPS) tests/lab/$(1) $(TREE:%=--tree %)
 soak/san: build-shipped ## storage maintenance and faults on iSCSI with multipath and LVM, in virtual machines [ROUNDS=60] [SEED=N] [POLICY=queue] [ONLY=NAME] [TREE=DIR]
 	$(call san_lab,soak-san) $(ROUNDS:%=--rounds %) $(SEED:%=--seed %) $(POLICY:%=--policy %) $(ONLY)
+soak/sbd: deb ## the migration from Pacemaker with sbd, on virtual machines with one watchdog each
+	$(Q)BUILD=$(B) tests/lab/soak-sbd
 soak/commands: deb ## volume commands in a loop, on virtual machines with one processor [MINUTES=60]
 	$(Q)BUILD=$(B) tests/lab/soak-commands $(MINUTES)
 

@@ -494,7 +494,7 @@ class OldPacemaker(Old):
         """
         self.begin('n1', 'import', '--stopped', '--output', f'{self.dir}/new.conf').wait(60)
         with open(f'{self.dir}/new.conf', encoding='utf-8') as f:
-            text = re.sub(r'(?ms)^(agent|quorum_disk) = {.*?^};', '', f.read())
+            text = re.sub(r'(?ms)^quorum_disk = {.*?^};|^\twatchdog = .*?$', '', f.read())
         text = text.replace('cluster = {', 'cluster = {\n\tarbiter = [ "10.90.0.254" ];')
         return text.replace(
             'autostart = false;', 'autostart = false; accept_split_brain_risk = true;'

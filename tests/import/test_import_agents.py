@@ -108,6 +108,37 @@ def test_fence_agent_faults_are_reported(tmp_path):
         assert part in notes
 
 
+@pytest.mark.parametrize(
+    'sign',
+    [
+        {'resources': '<primitive id="f" class="stonith" type="external/sbd"/>'},
+        {'properties': {'have-watchdog': 'true'}},
+        {'properties': {'stonith-watchdog-timeout': '10s'}},
+    ],
+)
+def test_watchdog_is_left_to_sbd_until_the_end_of_the_migration(tmp_path, sign):
+    resources = primitive('app', 'Dummy') + primitive('ip', 'IPaddr2', ip='10.0.0.9')
+    pairs = ''.join(
+        f'<nvpair id="{key}" name="{key}" value="{value}"/>'
+        for key, value in sign.get('properties', {}).items()
+    )
+    (tmp_path / 'cib.xml').write_text(cib(resources + sign.get('resources', ''), options=pairs))
+
+    def imported(*options):
+        command = [f'{BIN}/holdfast-import', '--json', *options, tmp_path / 'cib.xml']
+        result = json.loads(subprocess.run(command, capture_output=True, check=False).stdout)
+        assert not [one for one in result['problems'] if one['severity'] == 'error']
+        nodes = re.findall(r'\tnodes = \[(.*?)\]', result['config'])
+        return (
+            'watchdog = ' in result['config'],
+            [one.count(',') + 1 for one in nodes],
+            any('cannot fail over' in note['text'] for note in result['list']),
+        )
+
+    assert imported('--stopped') == (False, [1, 3], True)
+    assert imported() == (True, [3, 3], False)
+
+
 def test_declaration_of_guests_is_proposed(tmp_path):
     (tmp_path / 'cart').write_text('#!/bin/sh\npodman $1 cart\n')
     (tmp_path / 'plain').write_text('#!/bin/sh\n')

@@ -249,6 +249,8 @@ def run_import(files, output, in_json, stopped):
             disable_group_autostart(group, UNTIL_CUTOVER)
             if isinstance(source, keepalived.Keepalived) and 'notify' in group:
                 group['notify'] = vrrpscripts.defer_until_cutover(group['notify'])
+        if stopped and isinstance(source, pacemaker.Pacemaker):
+            source.prepare_for_cutover(config)
     except ImportRejected as error:
         raise Failed(
             EXIT_ERRORS, error.file or files[0], mask_control_chars(error.text), error.line

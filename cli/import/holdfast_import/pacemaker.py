@@ -5,11 +5,16 @@ import contextlib
 import re
 
 from . import corosync
-from .agents import convert_parameters, parse_duration, find_fip_for_ipsrcaddr
+from .agents import TRUE_VALUES, convert_parameters, parse_duration, find_fip_for_ipsrcaddr
 from .cib import Cib
 from .cibattributes import report_unhandled_attributes
 from .comparison import Coordinator, find_placement_differences
-from .tiebreakers import PlaceholderAddresses, has_movable_services, add_split_brain_protection
+from .tiebreakers import (
+    PlaceholderAddresses,
+    add_split_brain_protection,
+    has_movable_services,
+    postpone_watchdog,
+)
 from .placement import (
     form_groups_from_units,
     resolve_group_ordering,
@@ -656,6 +661,24 @@ class Pacemaker:
             cluster['arbiter'] = known[:4] if known else self.addresses.arbiter()
         config['nodes'] = self.make_nodes(levels if fenced else {})
         return config
+
+    def uses_sbd(self):
+        """Pacemaker sets have-watchdog while sbd runs, but a CIB written by hand may lack it."""
+        agents = {self.cib.get_class_and_type(device)[1] for device in self.cib.devices}
+        return (
+            self.cib.properties.peek('have-watchdog', '').lower() in TRUE_VALUES
+            or bool(agents & {'fence_sbd', 'external/sbd', 'fence_watchdog'})
+            or bool(re.search('[1-9]', self.cib.properties.peek('stonith-watchdog-timeout', '')))
+        )
+
+    def prepare_for_cutover(self, config):
+        """Changes the converted configuration so that Holdfast can run beside Pacemaker."""
+        for group in postpone_watchdog(config) if self.uses_sbd() else []:
+            self.report_to_check(
+                group,
+                'the group cannot fail over from the cutover until the migration is finished, '
+                'because sbd holds the watchdog. See SBD in holdfast-from-pacemaker(7)',
+            )
 
     def convert_corosync_settings(self, cluster):
         totem, quorum = self.corosync.first('totem'), self.corosync.first('quorum')

@@ -42,27 +42,24 @@ class PlaceholderAddresses:
         )
 
 
-def has_movable_services(groups, count):
-    """Returns whether a group that can run on several nodes has resources other than floating
-    IPs."""
-    return any(
-        len(group.get('nodes', range(count))) > 1
-        and any(resource['type'] != 'fip' for resource in group.get('resources', []))
-        for group in groups
+def is_movable_service(group, count):
+    """Returns whether a group can run on several of the `count` nodes, and has resources other than
+    floating IPs."""
+    return len(group.get('nodes', range(count))) > 1 and any(
+        resource['type'] != 'fip' for resource in group.get('resources', [])
     )
+
+
+def has_movable_services(groups, count):
+    return any(is_movable_service(group, count) for group in groups)
 
 
 def add_split_brain_protection(config, two, disk='DEVICE'):
     """Keeps services from running twice: a watchdog resets a hung node, and with two nodes a quorum
     disk breaks the tie.
     """
-    config['agent'] = Settings(
-        watchdog=Settings(
-            device=Commented(
-                '/dev/watchdog',
-                'required on each node. If there is no hardware watchdog, load softdog',
-            )
-        )
+    config['cluster']['watchdog'] = Commented(
+        '/dev/watchdog', 'required on each node. If there is no hardware watchdog, load softdog'
     )
     if two:
         detection = config['cluster'].get('detection_time', '0ms')
@@ -77,3 +74,16 @@ def add_split_brain_protection(config, two, disk='DEVICE'):
                 todo=True,
             ),
         )
+
+
+def postpone_watchdog(config):
+    """Leaves the watchdog to sbd, which holds it for as long as Pacemaker runs. A service must not
+    fail over without it, so each is confined to its first node. Returns the confined groups."""
+    if config['cluster'].pop('watchdog', None) is None:
+        return []
+    confined = [one for one in config['groups'] if is_movable_service(one, len(config['nodes']))]
+    for group in confined:
+        group['nodes'] = Commented(group['nodes'][:1], 'until sbd has released the watchdog')
+        for key in 'failback', 'priorities', 'stickiness':
+            group.pop(key, None)
+    return confined
