@@ -132,6 +132,7 @@ def test_rules_hold_or_are_reported(c):
 
     assert 'shop will move from n2 to n1' in c.run('n1', 'holdfast set shop together=app --yes')
     assert nodes() == ('n1', 'n1') and not misplaced(c)
+    c.refuses('holdfast service remove app --keep-running --yes', 'holdfast unset shop together')
     assert 'shop will restart' in c.run('n1', 'holdfast set app address=10.0.0.9/24 --dry-run')
     c.run('n1', 'holdfast node standby n2')
     assert 'will stay on n1' in c.run('n1', 'holdfast set app ban=n1 --yes')

@@ -1239,6 +1239,22 @@ static void leave_exclusions(char **text, const char *group)
 	*text = edited;
 }
 
+/* Only the administrator knows whether another group can do without this one. */
+static void refuse_if_followed(const struct config *config, uint16_t leader)
+{
+	for (uint16_t g = 0; g < config->n_groups; g++) {
+		const struct group_config *group = &config->groups[g];
+
+		for (uint8_t i = 0; i < group->n_start_after; i++)
+			if (group->start_after[i] == leader)
+				refuse("NotChanged",
+				       "group %s starts after group %s. End that rule first: "
+				       "holdfast unset %s %s",
+				       group->name, config->groups[leader].name, group->name,
+				       group->start_same_node ? "together" : "start_after");
+	}
+}
+
 static struct plan plan_removal(struct service *s)
 {
 	const struct config *config = s->config;
@@ -1260,8 +1276,10 @@ static struct plan plan_removal(struct service *s)
 	/* A service that keeps running needs the addresses and disks that it has used. */
 	whole = is_group_of_service(s, unit) ||
 		(s->in.keep_running && is_only_user_of_group(s, unit));
-	if (whole)
+	if (whole) {
+		refuse_if_followed(config, unit->group);
 		leave_exclusions(&text, group);
+	}
 	for (size_t i = 0; (m = config_get_object(config, CONFIG_MONITOR, i)); i++)
 		if (is_monitor_of_service(s, m, unit, whole))
 			remove_entry(&text, NULL, "monitors", m->name);
