@@ -265,6 +265,7 @@ enum event_id {
 	EVENT_FAILURES_CLEARED = 519, /* `group start` has cleared the failed starts (G16b). */
 	EVENT_ALERT_SENT = 520,	      /* holdfast-notify has delivered an alert. */
 	EVENT_ALERT_FAILED = 521,
+	EVENT_USER_MESSAGE = 522, /* written by clplogcmd; arg[0] is its enum event_severity */
 	/* 6xx: monitors; arg[0] is the monitor's index */
 	EVENT_MONITOR_NORMAL = 600,
 	EVENT_MONITOR_CAUTION = 601,

@@ -227,7 +227,7 @@ FIELD(group, TEXT, service, .label = "Service", .detail = true,
 	       "elsewhere|off",
       METRIC("group_service", "Availability of a group to clients, as seen by this node."))
 FIELD(group, FLAG, served, METRIC("group_online", "Whether a group is serving its clients."))
-FIELD(group, TEXT, current, .column = "CURRENT", .none = "None", .rest = 1)
+FIELD(group, TEXT, current, .column = "NODE", .none = "None", .rest = 1)
 FIELD(group, TEXT, target_state, .column = "TARGET", .words = "online",
       METRIC("group_should_run", "Whether a group should run."))
 FIELD(group, TEXT, owner)
@@ -293,7 +293,7 @@ FIELD(resource, STATE, status, .column = "STATUS", .rest = 1,
       .words = "Online|Offline|Online Pending|Offline Pending|Online Failure|Offline Failure|"
                "Unknown",
       METRIC("resource_status", "State of a resource."))
-FIELD(resource, TEXT, current, .column = "CURRENT", .none = "None", .rest = 1)
+FIELD(resource, TEXT, current, .column = "NODE", .none = "None", .rest = 1)
 FIELD(resource, TEXT, type, .label = "Type", .column = "TYPE", .rest = 1)
 FIELD(resource, TEXT, comment, .label = "Comment")
 FIELD(resource, TEXT, group, .label = "Group", .column = "GROUP", .rest = 2)
@@ -380,7 +380,7 @@ FIELD(volume, NUMBER, id, .label = "Number")
 FIELD(volume, STATE, status, .label = "Status", .column = "STATUS", .detail = true,
       .words = "Normal|Caution|Error|Suspend|Offline|Unknown",
       METRIC("volume_status", "State of a replicated volume."))
-FIELD(volume, TEXT, current, .column = "CURRENT", .none = "None")
+FIELD(volume, TEXT, current, .column = "NODE", .none = "None")
 FIELD(volume, BYTES, bytes, .label = "Size", .column = "SIZE",
       METRIC("volume_size_bytes", "Size of a volume."))
 FIELD(volume, TEXT, device, .label = "Device")

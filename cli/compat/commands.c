@@ -1,14 +1,20 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The CLUSTERPRO-compatible commands. */
 #include "cli/call.h"
+#include "cli/commands/config.h"
 #include "cli/compat/compat.h"
 #include "cli/text.h"
 
+#include "include/event.h"
 #include "include/status.h"
+#include "lib/util/utf8.h"
 
+#include <limits.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
 #include <syslog.h>
+#include <unistd.h>
 
 /*
  * Fetches the status into c->status, and returns the name of the node given with -h, or else of the
@@ -296,6 +302,25 @@ static int run_clprexec(struct compat *c)
 
 /* ---- clplogcmd ---- */
 
+/* Scripts call this while the cluster is down too, so a missing event is only a warning. */
+static void log_cluster_event(struct compat *c, int priority)
+{
+	const char *severity = priority == LOG_ERR	 ? "error"
+			       : priority == LOG_WARNING ? "warning"
+							 : "notice";
+	const char *message = c->options.value['m'];
+	struct cli trying = cli_copy_nonfatal(&c->cli);
+	char text[2 * EVENT_TEXT_SIZE]; /* The daemon marks the truncation. */
+	_cleanup_json_ json_t *reply = NULL;
+
+	(void)utf8_sanitize(text, sizeof text, message, strlen(message));
+	reply = call_agent(&trying, "LogMessage",
+			   json_pack("{s:s, s:s}", "message", text, "severity", severity),
+			   CALL_TIMEOUT_US);
+	if (!reply)
+		(void)fputs("clplogcmd: the message was written only to the system log\n", stderr);
+}
+
 static int run_clplogcmd(struct compat *c)
 {
 	const char *level = compat_has_option(c, 'l') ? c->options.value['l'] : "INFO";
@@ -306,7 +331,47 @@ static int run_clplogcmd(struct compat *c)
 	if (!compat_has_option(c, 'm'))
 		compat_usage_error(c);
 	syslog(priority, "%s", c->options.value['m']);
+	log_cluster_event(c, priority);
 	return CLI_OK;
+}
+
+/* ---- clplogcc ---- */
+
+static int run_clplogcc(struct compat *c)
+{
+	const char *directory = compat_has_option(c, 'o') ? c->options.value['o'] : ".";
+	struct stat st;
+
+	/* `holdfast report` would take a missing directory for the name of the archive. */
+	if (stat(directory, &st) < 0 || !S_ISDIR(st.st_mode))
+		cli_fail_exit(&c->cli, CLI_FAILED, "NotFound", "%s is not a directory", directory);
+	return compat_report_success(compat_run(c, "report", "--", directory));
+}
+
+/* ---- clpcfctrl ---- */
+
+static int run_clpcfctrl(struct compat *c)
+{
+	const char *directory = c->options.value['x'];
+	char ours[PATH_MAX], theirs[PATH_MAX];
+
+	if (compat_has_option(c, 'P') == compat_has_option(c, 'G'))
+		compat_usage_error(c);
+	if (compat_has_option(c, 'P') && !directory)
+		return compat_report_success(
+			compat_run(c, "config", "apply", "--yes", CLI_DEFAULT_CONFIG));
+	(void)snprintf(ours, sizeof ours, "%s/holdfast.conf", directory ?: ".");
+	(void)snprintf(theirs, sizeof theirs, "%s/clp.conf", directory ?: ".");
+	if (compat_has_option(c, 'G'))
+		return compat_report_success(
+			compat_run(c, "config", "export", "--yes", "--", ours));
+	/* An import drops some settings and asks for others, so an administrator must review it. */
+	if (access(theirs, F_OK) == 0)
+		cli_fail_exit(&c->cli, CLI_FAILED, "NotChanged",
+			      "%s cannot be applied as it is. Convert it with 'holdfast import -o "
+			      "%s %s', review the result, and remove clp.conf from that directory",
+			      theirs, ours, theirs);
+	return compat_report_success(compat_run(c, "config", "apply", "--yes", "--", ours));
 }
 
 /* ---- Command table ---- */
@@ -333,6 +398,12 @@ static const struct long_option log_options[] = {{"syslog", 'S', false},
 						 {"trap", 'T', false},
 						 {0}};
 
+static const struct long_option config_options[] = {{"push", 'P', false},
+						    {"pull", 'G', false},
+						    {"force", 'F', false},
+						    {"nocheck", 'N', false},
+						    {0}};
+
 const struct compat_command compat_commands[] = {
 	{"clpstat", "sgmnpfirh:", stat_options, compat_run_clpstat,
 	 "[-s|-g|-m [-r]|-n|-p|-f|-i] [--detail] [--long] [--local] [-h HOST]\n"
@@ -351,5 +422,8 @@ const struct compat_command compat_commands[] = {
 	 "--failover GROUP -h ADDRESS\n"
 	 "       clprexec --script FILE -h ADDRESS [-w SECONDS] [-o FILE]"},
 	{"clplogcmd", "m:l:i:", log_options, run_clplogcmd, "-m MESSAGE [-l ERR|WARN|INFO]"},
+	{"clplogcc", "o:t:r:n:l", NULL, run_clplogcc, "[-o DIRECTORY]"},
+	{"clpcfctrl", "x:h:lw", config_options, run_clpcfctrl,
+	 "--push|--pull [-x DIRECTORY] [-h HOST]"},
 	{0},
 };

@@ -671,6 +671,8 @@ static const struct event_info catalogue[] = {
 	{EVENT_ALERT_FAILED, EVENT_WARNING, "alert-failed", {"0 problem, 1 recovery"},
 	 "{origin} could not send {0?an alert|a recovery notice}{text}. For details, run on that "
 	 "node: journalctl -u holdfast-notify"},
+	{EVENT_USER_MESSAGE, EVENT_NOTICE, "user-message", {"severity"},
+	 "message from an administrator on {origin}{text}"},
 	{EVENT_MONITOR_NORMAL, EVENT_NOTICE, "monitor-normal", {"monitor", "previous status"},
 	 "monitor {0monitor} passed on {node} (previous status: {1status}){text}"},
 	{EVENT_MONITOR_CAUTION, EVENT_WARNING, "monitor-caution", {"monitor", "previous status"},

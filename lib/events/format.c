@@ -634,6 +634,10 @@ enum event_severity event_get_severity(const struct event *event)
 		    fence_verification_is_faulty((enum fence_verification)value))
 			return EVENT_ERROR;
 		break;
+	case EVENT_USER_MESSAGE:
+		if (value == EVENT_WARNING || value == EVENT_ERROR)
+			return (enum event_severity)value;
+		break;
 	case EVENT_FENCE_CHECK:
 		if (value < FENCE_CHECK_COUNT_)
 			return checks[value];

@@ -10,8 +10,9 @@ from lib import BIN, VIP, Cluster, check, sh
 pytestmark = pytest.mark.netns
 
 COMMAND_NAMES = (
-    'clpstat clpcl clpgrp clprsc clpmonctrl clptoratio clpdown clpstdn clprexec clplogcmd'.split()
-)
+    'clpstat clpcl clpgrp clprsc clpmonctrl clptoratio clpdown clpstdn clprexec clplogcmd '
+    'clplogcc clpcfctrl'
+).split()
 MONITORS = (
     'monitors = ( { name = "gate1"; type = "script"; command = [ "/bin/true" ]; interval = "1s"; '
     '} );'
@@ -96,6 +97,21 @@ def test_clusterpro_commands(use_cluster):
     same(standby, 'clpcl -s -a', '\n'.join(f'Start {n} : Command succeeded.' for n in c.names))
     run(standby, 'clpcl --suspend && clpstat --cl --detail | grep -q "Status  *: Suspend$"')
     run(standby, 'clpcl --resume; clplogcmd -m "a word" -l warn')
+    c.wait('the event of clplogcmd', lambda: c.events(standby, 'user-message'))
+    [event] = c.events(standby, 'user-message')
+    assert (event['severity'], event['message'].endswith(': a word')) == ('warning', True), event
+    run(standby, 'HOLDFAST_SOCKET=/nonexistent clplogcmd -m "$(printf "not UTF-8: \\377")"')
+
+    work = f'{c.dir}/work'
+    os.mkdir(work)
+    run(standby, f'clplogcc -o {work}/missing', 1)
+    run(standby, f'clplogcc -t type2 -o {work} && tar -tf {work}/*.tar* | grep -q {owner}/')
+    run(standby, f'clpcfctrl --pull -l -x {work} && sed -i s/gate1/gate2/ {work}/holdfast.conf')
+    assert 'holdfast import' in run(
+        standby, f'touch {work}/clp.conf; clpcfctrl --push -l -x {work} 2>&1', 1
+    )
+    run(standby, f'rm {work}/clp.conf; clpcfctrl --push -l -x {work}')
+    c.wait_monitor(owner, 'gate2', 'Normal')
     run(standby, 'clpgrp -n nope', 1)
     run(standby, 'clpgrp -z', 1)
     run(standby, 'HOLDFAST_SOCKET=/nonexistent clpstat', 4)

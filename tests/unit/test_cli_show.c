@@ -105,17 +105,17 @@ TEST(list_commands)
 
 	agent_start("healthy");
 	expect_cli("group list", CLI_OK,
-		   "NAME       STATUS  CURRENT  TARGET  NODES\n"
-		   "failover1  Online  alpha    online  alpha,beta,gamma\n"
-		   "failover2  Online  beta     online  beta,gamma\n",
+		   "NAME       STATUS  NODE   TARGET  NODES\n"
+		   "failover1  Online  alpha  online  alpha,beta,gamma\n"
+		   "failover2  Online  beta   online  beta,gamma\n",
 		   NULL);
 	expect_cli("node list beta", CLI_OK,
 		   "NAME  STATUS  STATE   MODE    ROLE\n"
 		   "beta  Online  member  online  host\n",
 		   NULL);
 	expect_cli("resource list fip1", CLI_OK,
-		   "NAME  STATUS  CURRENT  TYPE  GROUP      PROVIDES\n"
-		   "fip1  Online  alpha    fip   failover1  10.0.0.101\n",
+		   "NAME  STATUS  NODE   TYPE  GROUP      PROVIDES\n"
+		   "fip1  Online  alpha  fip   failover1  10.0.0.101\n",
 		   NULL);
 	expect_cli("resource list nope", CLI_FAILED, NULL, "there is no resource 'nope'");
 	expect_cli("monitor list nope", CLI_FAILED, NULL, "there is no monitor 'nope'");

@@ -6,6 +6,7 @@
 #include "lib/status/event_names.h"
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
+#include "lib/util/utf8.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -76,7 +77,7 @@ static void forward_job_request(struct varlink_call *call, json_t *parameters, v
 	forward_call_to_manager(userdata, call, parameters, QUEUE_JOB);
 }
 
-/* ---- alerts ---- */
+/* ---- events from clients ---- */
 
 static void method_alert_record(struct varlink_call *call, json_t *parameters, void *userdata)
 {
@@ -88,6 +89,27 @@ static void method_alert_record(struct varlink_call *call, json_t *parameters, v
 	event.arg[0] = field_get_bool(parameters, "resolved");
 	(void)snprintf(event.text, sizeof event.text, "%s",
 		       field_get_string(parameters, "subject"));
+	api->ctx->log_event(api->ctx, &event);
+	varlink_reply(call, NULL);
+	api->ctx->run_iteration(api->ctx);
+}
+
+static void method_log_message(struct varlink_call *call, json_t *parameters, void *userdata)
+{
+	struct api *api = userdata;
+	struct event event = context_make_event(api->ctx, EVENT_USER_MESSAGE);
+
+	if (field_equals(parameters, "severity", "notice")) {
+		event.arg[0] = EVENT_NOTICE;
+	} else if (field_equals(parameters, "severity", "warning")) {
+		event.arg[0] = EVENT_WARNING;
+	} else if (field_equals(parameters, "severity", "error")) {
+		event.arg[0] = EVENT_ERROR;
+	} else {
+		varlink_reply_invalid_param(call, "severity");
+		return;
+	}
+	utf8_format(event.text, sizeof event.text, "%s", field_get_string(parameters, "message"));
 	api->ctx->log_event(api->ctx, &event);
 	varlink_reply(call, NULL);
 	api->ctx->run_iteration(api->ctx);
@@ -154,6 +176,7 @@ static const struct varlink_method methods[] = {
 	{METHOD("FenceConfirm"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("ScriptRun"), VARLINK_ACCESS_OPERATE, method_script_run},
 	{METHOD("AlertRecord"), VARLINK_ACCESS_ADMIN, method_alert_record},
+	{METHOD("LogMessage"), VARLINK_ACCESS_ADMIN, method_log_message},
 	{METHOD("VolumeList"), VARLINK_ACCESS_VIEW, forward_short_query},
 	{METHOD("VolumeCreate"), VARLINK_ACCESS_OPERATE, forward_job_request},
 	{METHOD("VolumeModify"), VARLINK_ACCESS_OPERATE, forward_job_request},
