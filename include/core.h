@@ -275,6 +275,8 @@ struct core_event {
 			 */
 			bool abandoned, changes_members, changes_takeover;
 			node_mask removes; /* the nodes that the configuration removes (J8) */
+			/* Bit g: group g has a resource that is changed or removed (C4). */
+			uint64_t affected_groups[GROUPS_MAX / 64];
 		} config_ready;
 		struct {
 			uint8_t node;
@@ -730,6 +732,12 @@ void core_get_delegation(const struct core *core, struct delegation *ret);
  */
 _must_check_ int core_check_member_change(const struct core *core,
 					  const struct core_config *config);
+
+/*
+ * Returns whether a change of the configuration that is committed now may remove running resources
+ * of `group`. The group must be in maintenance mode, and all its nodes must be members (C4a).
+ */
+bool core_can_hand_over(const struct core *core, uint16_t group);
 
 /*
  * Creates a core that continues from `old` with another configuration (C4, J1 to J9). Call it

@@ -139,6 +139,10 @@ bool ordering_colocation_violated(const struct core *c, uint16_t group);
  * ---- */
 /* Whether every member has staged the same configuration. */
 bool config_pause_may_begin(const struct core *c);
+/* Whether this node has yet to apply an agreed configuration that changes the group (C4b). */
+bool config_pause_is_outdated(const struct core *c, uint16_t group);
+/* Whether a change of the group is being committed or applied on this node (C4b). */
+bool config_pause_holds_maintenance(const struct core *c, uint16_t group);
 /*
  * Returns when the rollout of the agreed configuration ends or has ended. The rollout includes a
  * short time after a member has applied the configuration, in which that member reports any

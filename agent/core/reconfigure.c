@@ -122,6 +122,17 @@ static bool would_drop_running_resource(const struct core *old, const struct cor
 	return false;
 }
 
+bool core_can_hand_over(const struct core *core, uint16_t group)
+{
+	const struct core_group_config *g = &core->cfg.groups[group];
+
+	/* An absent node would keep the old configuration, and could start a second instance. */
+	for (uint8_t i = 0; i < g->n_nodes; i++)
+		if (!node_mask_has(core->peers[core->self].header.installed.members, g->nodes[i]))
+			return false;
+	return core->desired.groups[group].maintenance;
+}
+
 /*
  * Renumbers the bits that mark individually stopped resources of group `g`. The bits count from the
  * group's first resource (G12).

@@ -373,7 +373,8 @@ static bool conflicts_with_pending_request(const struct core *c, const struct re
 /*
  * Returns whether the request has to wait. A request that takes healthy groups off a node waits
  * while a member's daemon is unresponsive, because no node could start the groups yet (N4). A
- * request about the site waits for a recent read of etcd.
+ * request about the site waits for a recent read of etcd. A group stays in maintenance mode while
+ * its configuration changes, because its owner could not hand it over otherwise (C4b).
  */
 static bool must_defer_request(struct core *c, const struct request *r)
 {
@@ -383,6 +384,7 @@ static bool must_defer_request(struct core *c, const struct request *r)
 
 	return (unassigns_groups && core_has_unresponsive_member(c) &&
 		!core_in_maintenance_mode(c) && !is_request_already_applied(c, r)) ||
+	       (r->kind == REQUEST_GROUP_RESUME && config_pause_holds_maintenance(c, r->group)) ||
 	       (get_object_type(r) == REQUEST_ON_SITE && !site_ready_for_request(c));
 }
 

@@ -6,6 +6,8 @@
 #include "agent/core/state.h"
 #include "lib/util/hash.h"
 
+#include <string.h>
+
 /* ---- the cluster record ---- */
 
 static void log_cluster_record_change(struct core *c, const struct cluster_desired *previous)
@@ -320,6 +322,8 @@ void cluster_on_config_staged(struct core *c, const struct core_event *event)
 	c->reconfig.changes_members = event->config_ready.changes_members;
 	c->reconfig.changes_takeover = event->config_ready.changes_takeover;
 	c->reconfig.removes = event->config_ready.removes;
+	memcpy(c->reconfig.affected_groups, event->config_ready.affected_groups,
+	       sizeof c->reconfig.affected_groups);
 	c->reconfig.reported_generation = 0;
 	core_set_pending(c, TODO_SEND);
 }

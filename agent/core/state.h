@@ -1064,6 +1064,8 @@ struct core_reconfig_state {
 	bool changes_takeover;
 	/* The nodes that the prepared configuration removes (J8). */
 	node_mask removes;
+	/* Bit g: the prepared configuration changes or removes a resource of group g (C4). */
+	uint64_t affected_groups[GROUPS_MAX / 64];
 	/* When this node learned that the newest configuration had been agreed. */
 	ha_time agreed_at;
 	/* The last change only removed nodes; all other votes are unchanged (J4). */

@@ -46,7 +46,7 @@ static int check_changed_are_stopped(struct agent *agent, const struct config *c
 {
 	const struct daemon_context *ctx = &agent->ctx;
 
-	if (!config_txn_node_can_apply(ctx, config, ctx->self, LEAVE_HANDED_OVER, errmsg))
+	if (!config_txn_node_can_apply(ctx, config, ctx->self, LEAVE_AS_AGREED, errmsg))
 		return -EBUSY;
 	for (uint16_t i = 0; i < ctx->config->n_resources; i++) {
 		if (core_get_resource_state(ctx->core, i, ctx->self) != RESOURCE_STOPPING ||

@@ -40,11 +40,16 @@ def kill_when(c, condition, delay_after):
 
 def test_isolated_service_keeps_its_process_and_needs_no_lease(c):
     c.install_unit()
+    c.run('n1', 'holdfast config export /root/before.conf')
     add(c)
     pid = c.main_pid('n1')
     c.refuses(LEAVE.replace('--yes', '--dry-run'), 'will not be restarted', status=0)
     c.run('n2', 'systemctl stop holdfast')
     c.refuses(LEAVE, 'n2 is unreachable')
+    # The daemon enforces this too, because n2 would start the service with its old configuration.
+    c.run('n1', 'holdfast maintenance on --group app')
+    c.refuses('holdfast config apply /root/before.conf --leave-running -y', 'must be stopped first')
+    c.run('n1', 'holdfast maintenance off --group app')
     c.run('n2', 'systemctl start holdfast')
     c.wait_healthy()
 

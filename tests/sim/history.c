@@ -328,6 +328,7 @@ static void check_group_record(struct world *w, const struct node *n, unsigned i
 		.target_state = record->target_state,
 		.id_changed = !is_same_request_id(&history->group_id[group], &record->request),
 	};
+	struct group_desired common = sim_handover_common_record(w, group, record);
 	int cmp = compare_versions(&record->version, &history->group[group]);
 
 	if (cmp < 0)
@@ -336,7 +337,7 @@ static void check_group_record(struct world *w, const struct node *n, unsigned i
 				       record->version.counter);
 	if (cmp == 0 && record->version.epoch == 0)
 		return;
-	check_record_unique(w, n, group, &record->version, hash_group_record(record));
+	check_record_unique(w, n, group, &record->version, hash_group_record(&common));
 	if (cmp <= 0)
 		return;
 	history->group[group] = record->version;

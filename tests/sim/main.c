@@ -31,6 +31,7 @@ static const char usage[] =
 	"  --lying          with --fence: some devices are connected to something else\n"
 	"  --enabled        programs also run since the boot of each node, as systemd starts them\n"
 	"  --by-hand        an administrator starts and stops programs in maintenance mode\n"
+	"  --handover       an administrator removes a running resource in maintenance mode\n"
 	"  --failing        all starts or stops of a resource fail for a while, on several nodes\n"
 	"  --every-step     check every step for lost wake-ups; combines with other options\n"
 	"  --clones         programs run on all nodes, and are promoted where their group is\n"
@@ -125,6 +126,7 @@ enum {
 	OPTION_STORAGE,
 	OPTION_ENABLED,
 	OPTION_BY_HAND,
+	OPTION_HANDOVER,
 	OPTION_FAILING,
 	OPTION_EVERY_STEP,
 	OPTION_ISOLATED,
@@ -170,6 +172,7 @@ static const struct option long_options[] = {
 	{"storage", no_argument, NULL, OPTION_STORAGE},
 	{"enabled", no_argument, NULL, OPTION_ENABLED},
 	{"by-hand", no_argument, NULL, OPTION_BY_HAND},
+	{"handover", no_argument, NULL, OPTION_HANDOVER},
 	{"failing", no_argument, NULL, OPTION_FAILING},
 	{"every-step", no_argument, NULL, OPTION_EVERY_STEP},
 	{"isolated", no_argument, NULL, OPTION_ISOLATED},
@@ -207,6 +210,7 @@ static bool *flag_for_option(struct options *o, int option)
 {
 	return option == OPTION_ENABLED		? &o->schedule.enabled
 	       : option == OPTION_BY_HAND	? &o->schedule.by_hand
+	       : option == OPTION_HANDOVER	? &o->schedule.handover
 	       : option == OPTION_FAILING	? &o->schedule.failing
 	       : option == OPTION_EVERY_STEP	? &o->schedule.every_step
 	       : option == OPTION_CLONES	? &o->schedule.clones

@@ -316,7 +316,8 @@ void node_boot(struct world *w, struct node *n)
 	memset(n->seen_incarnation, 0, sizeof(n->seen_incarnation));
 	memset(n->seen_sequence, 0, sizeof(n->seen_sequence));
 	memset(n->promised_us, 0, sizeof(n->promised_us));
-	n->pending_config = 0;
+	if (!w->s->handover)
+		n->pending_config = 0;
 	n->monitor_failing = 0;
 	sim_fence_on_daemon_start(n);
 	w->stats.restarts += n->run_id > 1;
@@ -325,6 +326,8 @@ void node_boot(struct world *w, struct node *n)
 	sim_arbiter_on_topology_change(w);
 	sim_qdisk_on_topology_change(w);
 	node_set_timer(w, n);
+	if (n->pending_config) /* The text is durable (C5). */
+		ops_abandon_pending_config(w, n);
 	if (w->s->started_at_boot || w->s->by_hand)
 		sim_resource_probe_unmanaged(w, n, orphans, !powered && w->s->started_at_boot);
 	if (n->client_link_faults)

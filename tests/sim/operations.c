@@ -158,7 +158,7 @@ static void gen_operations_fault(const struct schedule *s, struct fault *f, stru
 	}
 }
 
-static void insert_fault_sorted(struct schedule *s, const struct fault *f)
+void schedule_insert_fault(struct schedule *s, const struct fault *f)
 {
 	size_t i = s->n_faults;
 
@@ -188,7 +188,7 @@ static void gen_service_mode_commands(struct schedule *s)
 		f.group = (uint16_t)rng_below(&rng, s->config.n_groups);
 		f.object = 0;
 		f.value = 0;
-		insert_fault_sorted(s, &f);
+		schedule_insert_fault(s, &f);
 	}
 }
 
@@ -212,10 +212,10 @@ void schedule_add_work_by_hand(struct schedule *s)
 				   .target = NODE_NONE,
 				   .link = LINKS_MAX,
 				   .retries = 3};
-		insert_fault_sorted(s, &f);
+		schedule_insert_fault(s, &f);
 		f.kind = REQUEST_CLUSTER_SUSPEND;
 		f.at_us = rng_range(&rng, f.at_us / 2, f.at_us);
-		insert_fault_sorted(s, &f);
+		schedule_insert_fault(s, &f);
 	}
 	for (unsigned int r = 0; r < s->config.n_resources; r++)
 		if (!s->config.resources[r].address)
@@ -246,7 +246,7 @@ void schedule_add_broken_resources(struct schedule *s)
 			f.at_us = s->faults_end_us + 10 * timeout_us;
 			s->faults_end_us = f.at_us + f.duration_us;
 		}
-		insert_fault_sorted(s, &f);
+		schedule_insert_fault(s, &f);
 	}
 }
 
@@ -270,7 +270,7 @@ void schedule_add_operations(struct schedule *s)
 		struct fault f;
 
 		gen_operations_fault(s, &f, &rng);
-		insert_fault_sorted(s, &f);
+		schedule_insert_fault(s, &f);
 	}
 	gen_service_mode_commands(s);
 }
@@ -431,6 +431,7 @@ void ops_power_cycle_node(struct world *w, struct node *n)
 
 #define NODE_REMOVED_BIT     40
 #define TAKEOVER_SWAPPED_BIT 41
+#define RESOURCE_REMOVED_BIT 42
 
 /*
  * Every configuration gets a distinct hash, which encodes how it differs from the first one:
@@ -440,11 +441,13 @@ void ops_power_cycle_node(struct world *w, struct node *n)
  *   bits 8-39   serial number
  *   bit 40      the leaving node is removed
  *   bit 41      the other takeover mode is used
+ *   bit 42      the last resource is removed
  */
 static uint64_t encode_variant_hash(uint64_t count, const struct config_variant *v,
 				    bool drop_monitor)
 {
-	return CONFIG_HASH + ((uint64_t)v->takeover_swapped << TAKEOVER_SWAPPED_BIT |
+	return CONFIG_HASH + ((uint64_t)v->resource_removed << RESOURCE_REMOVED_BIT |
+			      (uint64_t)v->takeover_swapped << TAKEOVER_SWAPPED_BIT |
 			      (uint64_t)v->node_removed << NODE_REMOVED_BIT | count << 8 |
 			      (unsigned int)v->with_spare << 7 | v->extra_voter << 1 |
 			      drop_monitor);
@@ -456,7 +459,8 @@ static struct config_variant decode_variant_hash(uint64_t hash)
 	return (struct config_variant){.extra_voter = (unsigned int)(hash >> 1 & 63),
 				       .with_spare = hash >> 7 & 1,
 				       .node_removed = hash >> NODE_REMOVED_BIT & 1,
-				       .takeover_swapped = hash >> TAKEOVER_SWAPPED_BIT & 1};
+				       .takeover_swapped = hash >> TAKEOVER_SWAPPED_BIT & 1,
+				       .resource_removed = hash >> RESOURCE_REMOVED_BIT & 1};
 }
 
 static void apply_config_variant(const struct world *w, uint64_t hash, struct core_config *config)
@@ -465,8 +469,9 @@ static void apply_config_variant(const struct world *w, uint64_t hash, struct co
 	bool drop_monitor = (hash - CONFIG_HASH) & 1;
 
 	config->n_monitors = (uint16_t)(w->s->config.n_monitors - drop_monitor);
+	config->n_resources = (uint16_t)(w->s->config.n_resources - v.resource_removed);
 	config->config_hash = hash;
-	config->objects_hash = w->s->config.objects_hash + drop_monitor;
+	config->objects_hash = w->s->config.objects_hash + drop_monitor + 2U * v.resource_removed;
 	sim_member_apply_variant(w, config, &v);
 }
 
@@ -570,6 +575,7 @@ static void report_config_ready(struct world *w, struct node *n, uint64_t hash)
 	if (decode_variant_hash(hash).node_removed &&
 	    !decode_variant_hash(n->config.config_hash).node_removed)
 		event.config_ready.removes = node_bit(w->s->leaving_node);
+	sim_handover_mark_affected(w, n, &event);
 	node_post_event(w, n, &event);
 }
 
@@ -619,15 +625,19 @@ static bool maybe_pause_group(struct world *w, const struct node *n)
 void ops_propose_new_config(struct world *w, struct node *n)
 {
 	struct config_variant to =
-		w->s->member_changes ? gen_next_variant(w, n) : (struct config_variant){0};
+		w->s->member_changes ? gen_next_variant(w, n)
+				     : (struct config_variant){.resource_removed = w->s->handover};
 	uint64_t count = ++w->n_configs;
 	bool grows = to.with_spare && !decode_variant_hash(n->config.config_hash).with_spare;
-	const struct sim_command cmd = {.node = n->id,
-					.retries = w->s->member_changes ? 3 : 0,
-					.kind = REQUEST_CONFIG,
-					.value = encode_variant_hash(count, &to, count & 1)};
+	const struct sim_command cmd = {
+		.node = n->id,
+		.retries = w->s->member_changes ? 3 : 0,
+		.kind = REQUEST_CONFIG,
+		.value = encode_variant_hash(count, &to, !w->s->handover && (count & 1))};
 
 	if (w->s->member_changes && maybe_stop_leaving_node(w, n))
+		return;
+	if (w->s->handover && (!is_config_converged(w) || !sim_handover_may_commit(w, n)))
 		return;
 	if (grows && !w->spare_added)
 		boot_spare_node(w, cmd.value);
@@ -668,7 +678,7 @@ void ops_apply_config(struct world *w, struct node *n, uint64_t hash, uint64_t g
 	 * Do not delay it while a node is being removed: a node that lost its disk in that period
 	 * would depend on the leaving node to recover its state (P7).
 	 */
-	if (w->s->takeover_changes && !w->s->removes_node && !w->faults_over &&
+	if ((w->s->takeover_changes || w->s->handover) && !w->s->removes_node && !w->faults_over &&
 	    rng_chance(&n->rng, 850)) {
 		sim_trace(w, n->id, "takes its time to change over");
 		n->reload_delayed = true; /* retried by ops_fetch_missing_configs() */
@@ -677,7 +687,7 @@ void ops_apply_config(struct world *w, struct node *n, uint64_t hash, uint64_t g
 	r = core_reconfigure(n->core, &config, &core);
 	if ((r == -EBUSY || (r == -EADDRINUSE && (w->s->takeover_changes ||
 						  !is_in_view_of(w, n, w->s->leaving_node)))) &&
-	    config.safety_hash != n->config.safety_hash) {
+	    (w->s->handover || config.safety_hash != n->config.safety_hash)) {
 		sim_trace(w, n->id, "cannot change over yet");
 		n->pending_config = 0; /* retried by ops_fetch_missing_configs() */
 		return;
@@ -688,6 +698,7 @@ void ops_apply_config(struct world *w, struct node *n, uint64_t hash, uint64_t g
 	}
 	n->core = (core_free(n->core), core);
 	n->config = config;
+	sim_handover_on_reload(w, n);
 	if (w->s->margins) /* The timer of the former margin may be too late. */
 		n->watchdog_armed = false;
 	sim_watchdog_arm(w, n); /* the new takeover mode may need the watchdog */
@@ -731,15 +742,12 @@ void ops_copy_newest_config(const struct world *w, struct node *n)
 		ops_copy_config(w, n, from);
 }
 
-/*
- * Tells the core that the client which sent the pending configuration has closed its connection
- * (C7).
- */
-static void abandon_pending_config(struct world *w, struct node *n)
+void ops_abandon_pending_config(struct world *w, struct node *n)
 {
 	struct core_event event = {.type = CORE_EVENT_CONFIG_READY,
 				   .config_ready = {.hash = n->pending_config, .abandoned = true}};
 
+	sim_handover_mark_affected(w, n, &event);
 	node_post_event(w, n, &event);
 }
 
@@ -757,7 +765,7 @@ void ops_fetch_missing_configs(struct world *w)
 		    (n->pending_config != info.desired.config_hash || n->reload_delayed))
 			report_config_ready(w, n, info.desired.config_hash);
 		else if (n->pending_config && !w->s->member_changes)
-			abandon_pending_config(w, n);
+			ops_abandon_pending_config(w, n);
 	}
 }
 

@@ -178,7 +178,7 @@ static bool is_group_recovered(struct world *w, const struct cluster_survey *s, 
 
 	core_get_group_info(s->coordinator->core, (uint16_t)group, local_now(w, s->coordinator),
 			    &info);
-	for (unsigned int r = 0; r < c->n_resources; r++) {
+	for (unsigned int r = 0; r < s->coordinator->config.n_resources; r++) {
 		if (c->resources[r].group != group)
 			continue;
 		if (core_get_failed_probes(s->coordinator->core, (uint16_t)r)) {

@@ -310,6 +310,7 @@ void sim_resource_start_op(struct world *w, struct node *n, const struct core_ac
 		sim_database_on_resource_start(w, n, (unsigned int)(r - n->resource));
 	if (start) {
 		check_start_order(w, n, index);
+		sim_handover_check_start(w, n, index);
 		if (action->resource.cause != CAUSE_RESTART)
 			check_no_unmanaged_duplicate(w, n, index);
 		r->unmanaged = false; /* the daemon has adopted the resource */

@@ -494,6 +494,8 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 	}
 	if (options->by_hand)
 		schedule_add_work_by_hand(ret);
+	if (options->handover)
+		schedule_add_handovers(ret);
 	if (options->failing)
 		schedule_add_broken_resources(ret);
 	ret->margins = options->margins;

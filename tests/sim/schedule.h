@@ -212,6 +212,7 @@ struct schedule {
 	/* The schedule has only the faults that tests/sim/qdisk_invariants.c can check. */
 	bool qdisk_checks;
 	bool started_at_boot; /* systemd starts the services at boot (G22) */
+	bool handover;	      /* a running resource is removed from the configuration (C4a) */
 	bool by_hand;	 /* services are started and stopped by hand in maintenance mode (G37) */
 	bool failing;	 /* resources break for a while, and nobody reboots a node for that */
 	bool every_step; /* every step is checked for lost wake-ups (tests/sim/wakeup.c) */
@@ -290,6 +291,7 @@ struct schedule_options {
 	bool arbiter;	      /* two nodes with an arbiter: tests/sim/arbiter_gen.c */
 	bool disk;	      /* two or four nodes with a quorum disk: tests/sim/qdisk_gen.c */
 	bool enabled;	      /* systemd starts the services at boot */
+	bool handover;	      /* an administrator removes a running resource */
 	bool by_hand;	      /* an administrator starts and stops services in maintenance mode */
 	bool failing;	      /* the starts or stops of resources fail for a while */
 	bool every_step;      /* check every step for lost wake-ups */
@@ -342,6 +344,9 @@ void schedule_use_storage_fencing(struct schedule *s);
 void schedule_add_broken_resources(struct schedule *s);
 /* Adds periods of maintenance mode, in which services are started and stopped by hand. */
 void schedule_add_work_by_hand(struct schedule *s);
+void schedule_add_handovers(struct schedule *s);
+/* Inserts a copy of `f` in the order of time, unless the schedule is full. */
+void schedule_insert_fault(struct schedule *s, const struct fault *f);
 /* If `enabled`, makes some fence devices miswired and all of them unverified. */
 void schedule_add_miswired_devices(struct schedule *s, bool enabled);
 /*

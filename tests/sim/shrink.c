@@ -164,6 +164,7 @@ char *shrink_format_options(const struct schedule_options *options, char *buf, s
 		{"storage", options->storage_fencing},
 		{"enabled", options->enabled},
 		{"by-hand", options->by_hand},
+		{"handover", options->handover},
 		{"failing", options->failing},
 		{"every-step", options->every_step},
 		{"isolated", options->isolated},

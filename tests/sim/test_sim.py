@@ -33,6 +33,8 @@ CAMPAIGNS = {
     'sites': Campaign('--sites', 'SITES_RUNS', 500, 8, 250),
     'enabled': Campaign('--enabled', 'ENABLED_RUNS', 1000, 20, 1000),
     'by-hand': Campaign('--by-hand', 'ENABLED_RUNS', 1000, 20, 1000),
+    'handover': Campaign('--handover', 'ENABLED_RUNS', 1000, 20, 1000),
+    'handover-disk': Campaign('--handover --disk', 'ENABLED_RUNS', 1000, 10, 1000),
     'failing': Campaign('--failing', 'FAILING_RUNS', 1000, 20, 500),
     'every-step': Campaign('--every-step', 'EVERY_STEP_RUNS', 100, 2, 100),
     'isolated': Campaign('--isolated', 'ISOLATED_RUNS', 1000, 40, 1000),

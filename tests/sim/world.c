@@ -102,7 +102,7 @@ static void reset_world(struct world *w)
 	w->ever_left = 0;
 	w->next_replacement = 0;
 	w->retry_us = 0;
-	w->lost = 0;
+	w->lost = w->handed_over = 0;
 	w->n_configs = 0;
 	w->spare_added = w->node_removed = false;
 	w->now = w->repair_at = w->done_since = w->broken_at = w->changing_until = 0;

@@ -356,6 +356,7 @@ struct world {
 	uint64_t retry_us;	    /* longest retry delay of a failed group (G20) */
 	node_mask lost;		    /* nodes that have power but will never rejoin */
 	uint64_t n_configs;	    /* configurations generated so far */
+	node_mask handed_over;	    /* nodes that have released a running resource (C4a) */
 	bool spare_added;
 	bool node_removed; /* some node has applied a configuration without leaving_node */
 	unsigned int n_repairs;
@@ -515,11 +516,25 @@ void command_issue_from_fault(struct world *w, const struct fault *f);
 void command_issue(struct world *w, const struct sim_command *cmd);
 void command_on_reply(struct world *w, struct node *n, const struct core_action *action);
 
+/* ---- tests/sim/handover.c ---- */
+/* Returns whether the daemon of `n` would accept the removal of the resource (ConfigCommit). */
+bool sim_handover_may_commit(const struct world *w, const struct node *n);
+/* Completes a CORE_EVENT_CONFIG_READY of `n`. */
+void sim_handover_mark_affected(const struct world *w, const struct node *n,
+				struct core_event *event);
+/* Releases the resource if the new configuration of `n` no longer has it. */
+void sim_handover_on_reload(struct world *w, struct node *n);
+void sim_handover_check_start(struct world *w, const struct node *n, unsigned int resource);
+/* Returns `record` without the stop mark of the resource that only some configurations have. */
+struct group_desired sim_handover_common_record(const struct world *w, unsigned int group,
+						const struct group_desired *record);
+
 /* How a configuration differs from the first one (tests/sim/member_change.c). */
 struct config_variant {
 	unsigned int extra_voter; /* 1 + the node with an extra vote; 0: none */
 	bool with_spare, node_removed;
 	bool takeover_swapped;
+	bool resource_removed; /* tests/sim/handover.c */
 };
 void sim_member_apply_variant(const struct world *w, struct core_config *config,
 			      const struct config_variant *v);
@@ -550,6 +565,8 @@ void ops_power_cycle_node(struct world *w, struct node *n);
 void ops_propose_new_config(struct world *w, struct node *n);
 void ops_apply_config(struct world *w, struct node *n, uint64_t hash, uint64_t generation);
 void ops_fetch_missing_configs(struct world *w);
+/* Reports the pending configuration as one whose client has closed its connection (C7). */
+void ops_abandon_pending_config(struct world *w, struct node *n);
 /*
  * Copies the newest configuration to `n`. This simulates an administrator who sets up a replacement
  * machine with the files of a working node.

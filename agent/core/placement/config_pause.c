@@ -51,6 +51,23 @@ static bool is_config_being_applied(const struct core *c)
 	return ha_time_before(c->now, config_pause_rollout_end(c));
 }
 
+static bool is_affected_by_staged_config(const struct core *c, uint16_t group)
+{
+	return c->reconfig.affected_groups[group / 64] >> group % 64 & 1;
+}
+
+bool config_pause_is_outdated(const struct core *c, uint16_t group)
+{
+	return is_affected_by_staged_config(c, group) &&
+	       member_change_newest_record(c)->config_hash == c->reconfig.ready_hash &&
+	       !cluster_is_config_replaced(c);
+}
+
+bool config_pause_holds_maintenance(const struct core *c, uint16_t group)
+{
+	return is_affected_by_staged_config(c, group) && local_hb(c)->pending_hash;
+}
+
 /* Whether the daemon that received the request is still a member, in the same incarnation. */
 static bool is_requesting_daemon_member(const struct core *c, const struct request_id *id)
 {

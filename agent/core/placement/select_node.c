@@ -297,7 +297,7 @@ enum group_block placement_blocking_reason(const struct core *c, uint16_t group,
 	*ret_for = UINT16_MAX;
 	if (!site_group_may_be_placed(c, group))
 		return GROUP_BLOCK_SITE;
-	if (config_pause_is_active(c, group))
+	if (config_pause_is_active(c, group) || config_pause_is_outdated(c, group))
 		return GROUP_BLOCK_CONFIG_CHANGE;
 	/* Nothing starts automatically in maintenance mode (O1). */
 	if (group_in_maintenance_mode(c, group) && !c->groups.entries[group].in_transit)

@@ -71,13 +71,16 @@ static bool node_loses_database_replica(const struct config *from, const struct 
  * depend on the daemon for their storage, their role or their routes.
  */
 static bool can_hand_over(const struct daemon_context *ctx, const struct config *to,
-			  uint16_t resource)
+			  uint16_t resource, enum leave_running leave)
 {
 	const struct resource_config *r = &ctx->config->resources[resource];
 	struct core_group_info info;
 
 	core_get_group_info(ctx->core, r->group, HA_TIME_ZERO, &info);
-	if (!info.desired.maintenance || config_find_resource(to, r->name) >= 0)
+	if (!(leave == LEAVE_HANDED_OVER ? core_can_hand_over(ctx->core, r->group)
+					 : leave == LEAVE_AS_AGREED && info.desired.maintenance))
+		return false;
+	if (config_find_resource(to, r->name) >= 0)
 		return false;
 	return r->fip ? !r->fip->routed : r->type == &resource_systemd && !r->everywhere;
 }
@@ -108,8 +111,7 @@ bool config_txn_node_can_apply(const struct daemon_context *ctx, const struct co
 			return false;
 		}
 		fate = config_classify_change(from, config, i);
-		if (fate == CONFIG_RESOURCE_UNCHANGED ||
-		    (leave == LEAVE_HANDED_OVER && can_hand_over(ctx, config, i)))
+		if (fate == CONFIG_RESOURCE_UNCHANGED || can_hand_over(ctx, config, i, leave))
 			continue;
 		if (!is_resource_stop_stuck(ctx, i, node))
 			(void)snprintf(

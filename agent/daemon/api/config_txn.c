@@ -78,6 +78,17 @@ static void post_no_config_ready(struct daemon_context *ctx)
 	ctx->post_event(ctx, &(struct core_event){.type = CORE_EVENT_CONFIG_READY});
 }
 
+static void mark_affected_groups(const struct config *from, const struct config *to,
+				 struct core_event *event)
+{
+	for (uint16_t i = 0; i < from->n_resources; i++) {
+		uint16_t g = from->resources[i].group;
+
+		if (config_classify_change(from, to, i) != CONFIG_RESOURCE_UNCHANGED)
+			event->config_ready.affected_groups[g / 64] |= 1ULL << g % 64;
+	}
+}
+
 static void post_config_ready(struct config_txn *txn)
 {
 	struct core_event event = {.type = CORE_EVENT_CONFIG_READY};
@@ -103,6 +114,7 @@ static void post_config_ready(struct config_txn *txn)
 		config_changes_takeover(txn->ctx->config, txn->pending.config);
 	event.config_ready.removes = config_restart_removed_nodes(txn->ctx, txn->pending.config) |
 				     config_restart_replaced_nodes(txn->ctx, txn->pending.config);
+	mark_affected_groups(txn->ctx->config, txn->pending.config, &event);
 	txn->ctx->post_event(txn->ctx, &event);
 }
 

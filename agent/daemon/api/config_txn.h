@@ -158,6 +158,7 @@ enum leave_running {
 	LEAVE_NOTHING,
 	LEAVE_STUCK,	   /* those that have failed to stop */
 	LEAVE_HANDED_OVER, /* also the units and addresses of a group in maintenance mode (C4a) */
+	LEAVE_AS_AGREED,   /* the same after the commit, which a lost member no longer prevents */
 };
 
 /*

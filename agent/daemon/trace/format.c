@@ -507,6 +507,7 @@ static void serialize_snapshot(struct codec *c, struct trace_scratch *scratch,
 #define TRACED_ANCESTORS(i) \
 	TRACED_ANCESTOR(i), TRACED_ANCESTOR((i) + 1), TRACED_ANCESTOR((i) + 2), \
 	TRACED_ANCESTOR((i) + 3)
+_Static_assert(GROUPS_MAX == 128, "the table below lists each word of affected_groups");
 _Static_assert(LOG_HISTORY_DEPTH == 16, "the table below lists each ancestor");
 
 static const struct {
@@ -540,6 +541,8 @@ static const struct {
 	TRACED_FIELD(CONFIG_READY, config_ready.changes_members),
 	TRACED_FIELD(CONFIG_READY, config_ready.changes_takeover),
 	TRACED_FIELD(CONFIG_READY, config_ready.removes),
+	TRACED_FIELD(CONFIG_READY, config_ready.affected_groups[0]),
+	TRACED_FIELD(CONFIG_READY, config_ready.affected_groups[1]),
 	TRACED_FIELD(PROBE_REPLY, probe.reply.incarnation),
 	TRACED_FIELD(PROBE_REPLY, probe.reply.stamp),
 	TRACED_FIELD(PROBE_REPLY, probe.reply.from_incarnation),
