@@ -41,6 +41,12 @@ story a crash of a group whose start is older than the records
 	call remove_web no; at 1s n0 logs LEASE_VALID; web crashes at 10s
 	record() = 1; entry 0 is CRASH from 10s for 200ms
 
+story a change of the configuration is a restart, also on a node that a command had chosen
+	web runs on n0; at 10s n1 has web REQUEST_RECEIVED with arg[0]=REQUEST_GROUP_PAUSE
+	at 10001ms n0 has web GROUP_STOPPING with arg[0]=CAUSE_ADMIN; at 11001ms n0 has web GROUP_ONLINE
+	record() = 1; entry 0 is RESTART from 10001ms for 1s; list() = 1
+	rows[0].title contains "its configuration was changed"
+
 story a stop is a stop while it lasts and after it has ended
 	web runs on n0; at 10s n1 has web REQUEST_RECEIVED with arg[0]=REQUEST_GROUP_STOP
 	at 10001ms n0 has web GROUP_STOPPING with arg[0]=CAUSE_ADMIN

@@ -197,7 +197,8 @@ static bool is_group_command(const struct pass *p, const struct event *e)
 	if (e->arg[0] == REQUEST_NODE_STANDBY)
 		return e->node == p->event->origin;
 	return e->group == p->event->group &&
-	       (e->arg[0] == REQUEST_GROUP_STOP || e->arg[0] == REQUEST_GROUP_MOVE);
+	       (e->arg[0] == REQUEST_GROUP_STOP || e->arg[0] == REQUEST_GROUP_MOVE ||
+		e->arg[0] == REQUEST_GROUP_PAUSE);
 }
 
 static bool is_resource_stop_command(const struct pass *p, const struct event *e)
@@ -395,6 +396,42 @@ static void forget_group(struct pass *p, struct history_group *g, int64_t end_us
 
 /* ---- The owner stops the group ---- */
 
+static void begin_stop_for_cause(struct pass *p, struct history_group *g, uint64_t cause)
+{
+	static const struct {
+		uint8_t kind;
+		const char *text;
+	} causes[CAUSE_COUNT_] = {
+		[CAUSE_FAILOVER] = {HISTORY_QUORUM_LOSS, "its node was considered failed"},
+		[CAUSE_FAILURE] = {HISTORY_CRASH, "it failed on its node"},
+		[CAUSE_CONFLICT] = {HISTORY_FAILOVER, "it ran on more than one node"},
+		[CAUSE_FAILBACK] = {HISTORY_MOVE, "it failed back to a preferred node"},
+		[CAUSE_GATE] = {HISTORY_FAILOVER,
+				"a placement monitor or the watchdog reported an error"},
+		[CAUSE_COLOCATION] = {HISTORY_MOVE, "it is colocated with another group"},
+		[CAUSE_LINK] = {HISTORY_NETWORK, "its node lost the client link or the disk"},
+		[CAUSE_SITE] = {HISTORY_STOP, "this site is no longer the active one"},
+		[CAUSE_CONFIG_CHANGE] = {HISTORY_RESTART, "its configuration was changed"},
+		[CAUSE_FOLLOW_STANDBY] = {HISTORY_FAILOVER,
+					  "it must run on a usable database standby"},
+	};
+	struct history_entry *entry;
+
+	if (cause >= CAUSE_COUNT_ || !causes[cause].text) {
+		entry = begin_interruption(p, g, HISTORY_STOP, NULL, p->now_us);
+		if (entry) {
+			entry->planned = false;
+			set_cause(entry, "no event gives the reason");
+		}
+		return;
+	}
+	entry = begin_interruption(p, g, causes[cause].kind, NULL, p->now_us);
+	if (entry)
+		set_cause(entry, "%s", causes[cause].text);
+	if (entry && find_earlier(p, g->served_us, is_site_failure))
+		entry->planned = false;
+}
+
 static void set_command_cause(struct history_entry *entry, const char *command,
 			      const struct dated_record *received)
 {
@@ -415,6 +452,11 @@ static void begin_stop_by_command(struct pass *p, struct history_group *g)
 	const char *name = "group stop";
 	struct history_entry *entry;
 
+	/* A paused group keeps the cause of a command that has chosen its node (C7). */
+	if (received && received->record->event.arg[0] == REQUEST_GROUP_PAUSE) {
+		begin_stop_for_cause(p, g, CAUSE_CONFIG_CHANGE);
+		return;
+	}
 	if (received && received->record->event.arg[0] != REQUEST_GROUP_STOP) {
 		kind = HISTORY_MOVE;
 		name = received->record->event.arg[0] == REQUEST_GROUP_MOVE ? "group move"
@@ -455,42 +497,6 @@ static void begin_monitor_recovery(struct pass *p, struct history_group *g, cons
 			  name_of(p, NAMED_MONITOR, recovery->record->event.arg[0]), g->owner);
 	else if (entry)
 		set_cause(entry, "a monitor reported an error on %s", g->owner);
-}
-
-static void begin_stop_for_cause(struct pass *p, struct history_group *g, uint64_t cause)
-{
-	static const struct {
-		uint8_t kind;
-		const char *text;
-	} causes[CAUSE_COUNT_] = {
-		[CAUSE_FAILOVER] = {HISTORY_QUORUM_LOSS, "its node was considered failed"},
-		[CAUSE_FAILURE] = {HISTORY_CRASH, "it failed on its node"},
-		[CAUSE_CONFLICT] = {HISTORY_FAILOVER, "it ran on more than one node"},
-		[CAUSE_FAILBACK] = {HISTORY_MOVE, "it failed back to a preferred node"},
-		[CAUSE_GATE] = {HISTORY_FAILOVER,
-				"a placement monitor or the watchdog reported an error"},
-		[CAUSE_COLOCATION] = {HISTORY_MOVE, "it is colocated with another group"},
-		[CAUSE_LINK] = {HISTORY_NETWORK, "its node lost the client link or the disk"},
-		[CAUSE_SITE] = {HISTORY_STOP, "this site is no longer the active one"},
-		[CAUSE_CONFIG_CHANGE] = {HISTORY_RESTART, "its configuration was changed"},
-		[CAUSE_FOLLOW_STANDBY] = {HISTORY_FAILOVER,
-					  "it must run on a usable database standby"},
-	};
-	struct history_entry *entry;
-
-	if (cause >= CAUSE_COUNT_ || !causes[cause].text) {
-		entry = begin_interruption(p, g, HISTORY_STOP, NULL, p->now_us);
-		if (entry) {
-			entry->planned = false;
-			set_cause(entry, "no event gives the reason");
-		}
-		return;
-	}
-	entry = begin_interruption(p, g, causes[cause].kind, NULL, p->now_us);
-	if (entry)
-		set_cause(entry, "%s", causes[cause].text);
-	if (entry && find_earlier(p, g->served_us, is_site_failure))
-		entry->planned = false;
 }
 
 static void begin_node_stop(struct pass *p, struct history_group *g, bool is_recovery)
