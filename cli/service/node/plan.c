@@ -4,6 +4,7 @@
 #include "cli/tool/tools.h"
 #include "include/config.h"
 #include "include/config_mounts.h"
+#include "include/config_services.h"
 #include "include/config_settings.h"
 #include "include/ipc/volume.h"
 #include "include/net.h"
@@ -18,16 +19,11 @@
 #include <sys/param.h>
 
 /* The objects of a service are named after its unit, with these suffixes. */
-#define UNIT_SUFFIX    "-service"
-#define FURTHER_SUFFIX "-unit" /* followed by a digit, for each unit but the main one */
-#define ADDRESS_SUFFIX "-ip"
-#define DISK_SUFFIX    "-disk"
-#define BIND_SUFFIX    "-dir" /* followed by a number */
+#define DISK_SUFFIX "-disk"
+#define BIND_SUFFIX "-dir" /* followed by a number */
 /* These two follow the name of a volume. */
 #define VOLUME_SUFFIX "-vol"
 #define FS_SUFFIX     "-fs"
-#define CHECK_SUFFIX  "-check"
-#define ALIVE_SUFFIX  "-alive" /* the monitor of a unit's containers */
 
 /* systemd's timeouts must expire before ours, so that systemd has killed the unit by then. */
 #define TIMEOUT_MARGIN_S 30U
@@ -49,7 +45,7 @@ struct service {
 	unsigned int start_limit_s, stop_limit_s; /* the unit's own timeouts; 0: unknown */
 	const char *progress_timeout;		  /* of new monitors, or NULL */
 	json_t *omitted_timers;			  /* that were removed from in.units */
-	char name[NAME_SIZE - sizeof UNIT_SUFFIX + 1];
+	char name[NAME_SIZE - sizeof SERVICE_MAIN_SUFFIX + 1];
 	/* The floating IP that already has in.address, or NULL. The service joins its group. */
 	const struct resource_config *fip;
 	char disk_name[NAME_SIZE];
@@ -96,9 +92,10 @@ static const char *name_resource(const struct service *s, const char *unit,
 	size_t number = get_unit_number(s, unit);
 
 	if (number)
-		(void)snprintf(ret, NAME_SIZE, "%s" FURTHER_SUFFIX "%zu", s->name, number % 10);
+		(void)snprintf(ret, NAME_SIZE, "%s" SERVICE_FURTHER_SUFFIX "%zu", s->name,
+			       number % 10);
 	else
-		(void)snprintf(ret, NAME_SIZE, "%s" UNIT_SUFFIX, s->name);
+		(void)snprintf(ret, NAME_SIZE, "%s" SERVICE_MAIN_SUFFIX, s->name);
 	return ret;
 }
 
@@ -327,7 +324,7 @@ static void print_dependencies(const struct service *s, const struct service_uni
 	if (n == 0) {
 		if (*s->in.address)
 			print_list_entry(s->fip ? s->fip->name : s->name,
-					 s->fip ? "" : ADDRESS_SUFFIX, &n, out);
+					 s->fip ? "" : SERVICE_ADDRESS_SUFFIX, &n, out);
 		print_storage_dependencies(s, &n, out);
 		for (size_t i = 0; s->fip && (r = config_get_object(s->config, CONFIG_RESOURCE, i));
 		     i++)
@@ -389,11 +386,12 @@ static void print_unit(const struct service *s, const struct service_unit *unit,
 static void print_resources(const struct service *s, enum mode mode, FILE *out)
 {
 	if (*s->in.address && !s->fip) {
-		confwrite_print(
-			out, "{ type = \"fip\"; name = \"%s" ADDRESS_SUFFIX "\"; address = \"%s\";",
-			s->name, s->in.address);
+		confwrite_print(out,
+				"{ type = \"fip\"; name = \"%s" SERVICE_ADDRESS_SUFFIX
+				"\"; address = \"%s\";",
+				s->name, s->in.address);
 		if (mode == MODE_CLONE)
-			confwrite_print(out, " depends = \"%s" UNIT_SUFFIX "\";", s->name);
+			confwrite_print(out, " depends = \"%s" SERVICE_MAIN_SUFFIX "\";", s->name);
 		confwrite_print(out, " },\n\t\t");
 	}
 	print_storage(s, mode == MODE_ISOLATE, out);
@@ -469,10 +467,12 @@ static void add_monitor(const struct service *s, const struct planned_check *pla
 	FILE *out = check_alloc(open_memstream(&entry, &size));
 
 	/* The other instance of a clone already runs, so moving the group is the faster repair. */
-	confwrite_print(out, "{ type = \"%s\"; name = \"%s\"; target = \"%s\";", check->type,
-			name_monitor(s, unit, planned->of_containers ? ALIVE_SUFFIX : CHECK_SUFFIX,
-				     monitor),
-			clone ? get_group_name(s) : name_resource(s, unit, resource));
+	confwrite_print(
+		out, "{ type = \"%s\"; name = \"%s\"; target = \"%s\";", check->type,
+		name_monitor(s, unit,
+			     planned->of_containers ? SERVICE_ALIVE_SUFFIX : SERVICE_CHECK_SUFFIX,
+			     monitor),
+		clone ? get_group_name(s) : name_resource(s, unit, resource));
 	print_check(check, out);
 	/* Most servers log each connection, so an automatic check runs less often. */
 	confwrite_print(out, strcmp(check->type, "http") == 0
@@ -528,19 +528,6 @@ static char *add_service_to_text(const struct service *s, enum mode mode)
 	if (*s->in.url)
 		add_url_monitor(s, mode == MODE_CLONE, &text);
 	return text;
-}
-
-static const char *name_protection(const struct config *config, const struct resource_config *r)
-{
-	if (r->everywhere)
-		return "clone";
-	if (config_is_group_unenforced(config, r->group) || config_count_nodes(config) == 1)
-		return "none";
-	if (config_group_needs_watchdog(config, r->group))
-		return "watchdog";
-	if (config->takeover == TAKEOVER_FENCE)
-		return "fencing";
-	return r->isolated && !r->best_effort_isolation ? "isolation" : "watchdog";
 }
 
 static void describe_failover(const struct config *config, uint16_t group, struct plan *plan)
@@ -615,7 +602,7 @@ static struct plan describe_plan(const struct service *s, const struct config *c
 	plan.omitted_timers = s->omitted_timers;
 	plan.kept_units = s->in.units;
 	plan.stem = message_keep_text(s->name);
-	plan.protection = name_protection(config, main_unit);
+	plan.protection = config_name_protection(config, main_unit);
 	plan.isolated = main_unit->isolated;
 	plan.best_effort = main_unit->best_effort_isolation;
 	plan.nodes = message_keep(json_array());
@@ -722,7 +709,7 @@ static bool try_mode(struct service *s, enum mode mode, struct plan *ret)
 	if (!try_text(s, text, ret))
 		return false;
 	if (*s->in.url)
-		ret->monitor = message_format("%s" CHECK_SUFFIX, s->name);
+		ret->monitor = message_format("%s" SERVICE_CHECK_SUFFIX, s->name);
 	return true;
 }
 
@@ -776,7 +763,7 @@ static bool is_unit_of_service(const struct service *s, const struct resource_co
 			       const struct resource_config *unit)
 {
 	return r == unit || (r->group == unit->group && r->type->get_unit &&
-			     is_numbered(s, r->name, FURTHER_SUFFIX));
+			     is_numbered(s, r->name, SERVICE_FURTHER_SUFFIX));
 }
 
 /* Returns the main unit of the service that has `unit`, and sets s->name after it. */
@@ -790,7 +777,7 @@ static const struct resource_config *find_main_unit(struct service *s,
 	for (size_t i = 0; (r = config_get_object(s->config, CONFIG_RESOURCE, i)); i++) {
 		const char *suffix = strrchr(r->name, '-');
 
-		if (!r->type->get_unit || !suffix || strcmp(suffix, UNIT_SUFFIX) != 0)
+		if (!r->type->get_unit || !suffix || strcmp(suffix, SERVICE_MAIN_SUFFIX) != 0)
 			continue;
 		(void)snprintf(s->name, sizeof s->name, "%.*s", (int)(suffix - r->name), r->name);
 		if (is_unit_of_service(s, unit, r))
@@ -1026,7 +1013,7 @@ static struct plan plan_completion(struct service *s)
 	set_waiting_keys(s, &text, s->in.has_data, start_s);
 	if (*s->in.url && s->in.has_data && !unit->everywhere) {
 		remove_entry(&text, NULL, "monitors",
-			     name_monitor(s, s->in.unit, CHECK_SUFFIX, name));
+			     name_monitor(s, s->in.unit, SERVICE_CHECK_SUFFIX, name));
 		add_url_monitor(s, false, &text);
 	}
 	each_item (check, s->in.checks)
@@ -1052,13 +1039,13 @@ static const struct resource_config *find_service(struct service *s)
 	size_t n;
 
 	for (size_t i = 0; !unit && (r = config_get_object(s->config, CONFIG_RESOURCE, i)); i++)
-		if (r->type->get_unit && has_suffix(r, s->name, UNIT_SUFFIX))
+		if (r->type->get_unit && has_suffix(r, s->name, SERVICE_MAIN_SUFFIX))
 			unit = r;
 	n = unit ? strlen(unit->name) : 0;
-	if (n >= sizeof UNIT_SUFFIX &&
-	    strcmp(unit->name + n - strlen(UNIT_SUFFIX), UNIT_SUFFIX) == 0)
-		(void)snprintf(s->name, sizeof s->name, "%.*s", (int)(n - strlen(UNIT_SUFFIX)),
-			       unit->name);
+	if (n >= sizeof SERVICE_MAIN_SUFFIX &&
+	    strcmp(unit->name + n - strlen(SERVICE_MAIN_SUFFIX), SERVICE_MAIN_SUFFIX) == 0)
+		(void)snprintf(s->name, sizeof s->name, "%.*s",
+			       (int)(n - strlen(SERVICE_MAIN_SUFFIX)), unit->name);
 	return unit;
 }
 
@@ -1085,8 +1072,8 @@ static bool is_group_of_service(const struct service *s, const struct resource_c
 
 	for (size_t i = 0; (r = config_get_object(s->config, CONFIG_RESOURCE, i)); i++)
 		if (r->group == unit->group && !is_unit_of_service(s, r, unit) &&
-		    !is_replica_of_service(s, r) && !has_suffix(r, s->name, ADDRESS_SUFFIX) &&
-		    !is_storage_of_service(s, r))
+		    !is_replica_of_service(s, r) &&
+		    !has_suffix(r, s->name, SERVICE_ADDRESS_SUFFIX) && !is_storage_of_service(s, r))
 			return false;
 	return true;
 }
@@ -1097,10 +1084,10 @@ static bool is_monitor_of_service(const struct service *s, const struct monitor_
 	const struct config *config = s->config;
 	char name[NAME_SIZE];
 
-	(void)snprintf(name, sizeof name, "%s" CHECK_SUFFIX, s->name);
+	(void)snprintf(name, sizeof name, "%s" SERVICE_CHECK_SUFFIX, s->name);
 	return config_get_monitor_group(config, m) == unit->group &&
 	       (whole_group || strcmp(m->name, name) == 0 ||
-		is_numbered(s, m->name, CHECK_SUFFIX) ||
+		is_numbered(s, m->name, SERVICE_CHECK_SUFFIX) ||
 		(m->recovery == RECOVER_RESOURCE &&
 		 is_unit_of_service(s, &config->resources[m->target], unit)));
 }
