@@ -61,8 +61,9 @@ int edit_set_storage_main(int argc, char **argv);
  * The subcommand `group` reads {"text": TEXT, "group": ENTRY}, and prints the configuration with
  * that group added.
  */
-int settings_main(int argc, char **argv); /* settings.c */
 int edit_add_group_main(int argc, char **argv);
+/* The steps of `holdfast set` that need the configuration. settings.c describes their input. */
+int settings_main(int argc, char **argv);
 /*
  * The subcommands `add-service` and `remove-service` read {"text", "unit", "name"}, where "name" is
  * the unit as the administrator has named it. The first also reads the "units" of the step
