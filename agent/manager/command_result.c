@@ -815,6 +815,21 @@ static enum command_outcome evaluate_online_group(const struct request_context *
 	return OUTCOME_RUNNING;
 }
 
+/*
+ * During a rollback to a snapshot, the group counts as online with only its volumes. The command
+ * cannot wait for the end, which is a change of the configuration.
+ */
+static void mention_rollback(const struct request_context *req, uint16_t group, char *text)
+{
+	for (uint8_t v = 0; v < req->config->n_volumes; v++)
+		if (req->config->volumes[v].back && req->health->volumes[v].group == group)
+			(void)snprintf(text, COMMAND_TEXT_SIZE,
+				       "group %s starts its services when volume %s has been "
+				       "rolled back. See: holdfast status",
+				       req->config->groups[group].name,
+				       req->config->volumes[v].name);
+}
+
 static enum command_outcome evaluate_group_start(const struct request_context *req,
 						 struct tracked_command *c,
 						 const struct core_group_info *info, char *text)
@@ -822,8 +837,13 @@ static enum command_outcome evaluate_group_start(const struct request_context *r
 	const char *group = req->config->groups[c->group].name;
 
 	if (info->state == GROUP_ONLINE && info->desired.target_state == TARGET_ONLINE &&
-	    info->current == info->desired.owner)
-		return evaluate_online_group(req, c, info, text);
+	    info->current == info->desired.owner) {
+		enum command_outcome outcome = evaluate_online_group(req, c, info, text);
+
+		if (outcome == OUTCOME_DONE)
+			mention_rollback(req, c->group, text);
+		return outcome;
+	}
 	if (info->failed)
 		return outcome_with_text(text, OUTCOME_FAILED,
 					 "group %s failed on every available node", group);

@@ -30,16 +30,18 @@ static const struct resource_config *find_uncontained_resource(const struct conf
 	return NULL;
 }
 
-static bool has_paired_volume(const struct config *config, uint16_t group)
+static const char *find_volume_obstacle(const struct config *config, uint16_t group)
 {
 	for (uint8_t v = 0; v < config->n_volumes; v++) {
 		uint16_t i = config_get_volume_resource(config, v);
 
 		if (i != UINT16_MAX && config->resources[i].group == group &&
 		    config_is_volume_paired(config, v))
-			return true;
+			return config->volumes[v].back
+				       ? "a volume is being rolled back to a snapshot"
+				       : "a volume is paired with another site";
 	}
-	return false;
+	return NULL;
 }
 
 bool config_is_volume_paired(const struct config *config, uint8_t volume)
@@ -80,8 +82,7 @@ const char *config_find_parking_obstacle(const struct config *config, uint16_t g
 	if (config->kernel_support == KERNEL_SUPPORT_OFF)
 		return "the eBPF lease filter is off";
 	if (!r)
-		return has_paired_volume(config, group) ? "a volume is paired with another site"
-							: NULL;
+		return find_volume_obstacle(config, group);
 	(void)snprintf(text, CONFIG_OBSTACLE_SIZE,
 		       r->type == &resource_disk
 			       ? "shared disk %s has no SCSI reservation"

@@ -116,6 +116,9 @@ def test_database_is_restored_from_a_snapshot_and_leaves_the_cluster(c):
         with c.drbd.instant_snapshots():
             guide.through('Take snapshots')
         assert insert(3) == '1,2,3\n'
+        guide.step()
+        assert 'starts its services when' in guide.output
+        assert 'another site' not in c.run('n1', 'holdfast status || :')
     assert insert(4) == '1,2,4\n'
 
     c.run('n3', 'holdfast group move mariadb n1 --wait')
