@@ -393,6 +393,7 @@ void hb_udp_send_fetch(struct hb_udp *udp, uint8_t node);
  */
 struct hb_udp_message {
 	struct hb_decoded decoded;
+	ha_time arrived; /* when the kernel received it, which may be long before it is read */
 	uint8_t link;
 	bool repeated;
 	/* For HB_MESSAGE_SNAPSHOT, only these, decoded.type and decoded.from are set. */

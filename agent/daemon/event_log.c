@@ -197,12 +197,23 @@ static void append_peer_event(void *userdata, const struct event_record *record)
 {
 	struct event_log *r = userdata;
 	struct event_record here = *record;
-	int64_t age = here.local_us, wall = (int64_t)clock_wall_us() - age;
+	ha_time now = clock_boottime();
+	/* The message has waited in the socket for as long as this daemon did not run. */
+	int64_t age = here.local_us + (int64_t)ha_time_since(now, r->message_arrived);
+	int64_t wall = (int64_t)clock_wall_us() - age;
 
-	here.local_us = (int64_t)clock_boottime().us - age;
+	here.local_us = (int64_t)now.us - age;
 	here.local_wall_us = wall > 0 ? (uint64_t)wall : 0;
 	here.local_incarnation = r->incarnation;
 	(void)store_append_event(r->store, &here);
+}
+
+int event_log_receive(struct event_log *r, const struct hb_udp_message *message, ha_time now)
+{
+	const struct hb_decoded *d = &message->decoded;
+
+	r->message_arrived = message->arrived;
+	return event_sync_receive(r->sync, d->from, d->event_msg.data, d->event_msg.n, now);
 }
 
 static void send_event_message(void *userdata, uint8_t peer, const void *data, size_t n)

@@ -23,6 +23,7 @@ struct event_log {
 	uint64_t published;	    /* number of the last published event */
 	unsigned long long dropped; /* events that the journal did not accept */
 	int64_t wall_ahead_us;	    /* wall clock minus boot clock at the last check */
+	ha_time message_arrived;    /* of the message that event_log_receive() is handling */
 };
 
 /* Initializes the log. The caller has set all pointers except `sync`. Returns 0 or -errno. */
@@ -40,6 +41,9 @@ void event_log_append(struct event_log *records, const struct event *event);
 bool event_log_publish(struct event_log *records, ha_time now,
 		       void (*on_record)(const struct event_record *record, void *userdata),
 		       void *userdata);
+/* Stores the events of a message of type HB_MESSAGE_EVENTS. Returns 0 or -EBADMSG. */
+_must_check_ int event_log_receive(struct event_log *records, const struct hb_udp_message *message,
+				   ha_time now);
 void event_log_housekeeping(struct event_log *records);
 
 #endif

@@ -622,8 +622,7 @@ static void handle_peer_message(struct agent *agent, const struct hb_udp_message
 		if (fencing_receive_report(agent->fencing, d->from, d->event_msg.data,
 					   d->event_msg.n))
 			break;
-		if (event_sync_receive(agent->event_log.sync, d->from, d->event_msg.data,
-				       d->event_msg.n, now) < 0)
+		if (event_log_receive(&agent->event_log, m, now) < 0)
 			log_debug("ignoring malformed event records from node %u", d->from);
 		break;
 	}

@@ -28,6 +28,7 @@ union udp_address {
 /* A received datagram that waits to be delivered to the caller. */
 struct udp_slot {
 	struct udp_slot *next;
+	ha_time arrived; /* When the kernel received the datagram. */
 	uint16_t n;
 	uint8_t link;
 	uint8_t key; /* The index of the cluster key with which the datagram was signed. */

@@ -80,6 +80,7 @@ static struct udp_slot *copy_to_new_slot(struct hb_udp *udp, const struct udp_ar
 	udp->n_free--;
 	slot->n = (uint16_t)a->n;
 	slot->link = a->link;
+	slot->arrived = a->at;
 	slot->key = udp->decoded.key;
 	memcpy(slot->data, a->data, a->n);
 	return slot;
@@ -718,6 +719,7 @@ int hb_udp_receive(struct hb_udp *udp, ha_time now, struct hb_udp_message *ret)
 		udp->delivering = true;
 	}
 	while ((slot = next_slot_to_deliver(udp, now, ret))) {
+		ret->arrived = slot->arrived;
 		if (decode_queued_datagram(udp, slot, &ret->decoded))
 			return 1;
 		release_slot(udp, udp->delivered);

@@ -130,6 +130,17 @@ def test_every_interruption_is_listed(use_cluster):
     assert sample in c.cli('n3', 'availability', 'web', '--since', '1h', '--metrics').stdout
 
 
+def test_hung_daemon_dates_the_events_that_waited_in_its_socket(use_cluster):
+    c = create_cluster(use_cluster)
+    c.signal('n1', signal.SIGSTOP, tree=False)
+    (seen,) = wait_for_kinds(c, 'n3', ['failover'])
+    time.sleep(3)
+    c.signal('n1', signal.SIGCONT, tree=False)
+    (late,) = wait_for_kinds(c, 'n1', ['failover'])
+    for field in 'started_wall_us', 'length_us':
+        assert abs(late[field] - seen[field]) < 500000, (late, seen)
+
+
 def test_stop_of_the_only_node_is_planned(use_cluster):
     c = use_cluster(Cluster(nodes=1).up())
     c.wait_group('n1', 'web')
