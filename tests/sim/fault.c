@@ -638,6 +638,16 @@ static bool any_node_has_state_loss(const struct world *w)
 	return false;
 }
 
+/*
+ * Returns whether the routine work of `--regroup` has left the cluster unable to lose a node. After
+ * a node stop, fewer votes may count (V13). A witness cannot pass on a missed configuration.
+ */
+static bool needs_all_nodes(const struct world *w)
+{
+	return w->s->member_changes &&
+	       (sim_voters_are_reduced(w) || (w->s->witnesses && !ops_is_config_converged(w)));
+}
+
 void fault_end_all(struct world *w)
 {
 	for (uint32_t k = 0; k < w->s->n_faults; k++)
@@ -649,7 +659,7 @@ void fault_end_all(struct world *w)
 	for (unsigned int i = 0; i < w->n_nodes; i++) {
 		if (!node_mask_has(w->s->absent, i))
 			continue;
-		if (any_node_has_state_loss(w))
+		if (any_node_has_state_loss(w) || needs_all_nodes(w))
 			node_boot(w, &w->node[i]);
 		else
 			make_permanently_absent(w, &w->node[i]);

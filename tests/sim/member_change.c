@@ -79,6 +79,7 @@ void schedule_add_member_changes(struct schedule *s)
 	unsigned int n = (unsigned int)rng_range(&rng, 3, 12);
 
 	s->operations = s->member_changes = true;
+	s->config.config_hash = CONFIG_HASH;
 	if (!s->config.n_monitors)
 		s->config.n_monitors = 1;
 	/* With only two nodes, the one that starts alone would have no quorum. */

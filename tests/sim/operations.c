@@ -17,7 +17,6 @@
 #define STANDBY_STREAM	     53
 #define BY_HAND_STREAM	     67
 #define BROKEN_STREAM	     89
-#define CONFIG_HASH	     1000 /* hash of the first configuration; later ones add an offset */
 #define SCRIPT_HANG_PERMILLE 100
 
 /* ---- schedule generation ---- */
@@ -475,11 +474,8 @@ static void apply_config_variant(const struct world *w, uint64_t hash, struct co
 	sim_member_apply_variant(w, config, &v);
 }
 
-/*
- * Returns whether no configuration change is in progress. An administrator applies a new
- * configuration only then (C1).
- */
-static bool is_config_converged(const struct world *w)
+/* An administrator applies a new configuration only if this holds (C1). */
+bool ops_is_config_converged(const struct world *w)
 {
 	struct core_cluster_info info;
 	uint64_t hash = 0;
@@ -524,7 +520,7 @@ static struct config_variant gen_next_variant(const struct world *w, struct node
 	struct config_variant to = decode_variant_hash(n->config.config_hash);
 	unsigned int voter = (unsigned int)rng_below(&n->rng, w->n_nodes);
 
-	if (c->arbiter || !is_config_converged(w) || rng_chance(&n->rng, 300))
+	if (c->arbiter || !ops_is_config_converged(w) || rng_chance(&n->rng, 300))
 		return to;
 	if (w->s->takeover_changes && !w->faults_over && rng_chance(&n->rng, 500))
 		to.takeover_swapped = !to.takeover_swapped;
@@ -637,13 +633,15 @@ void ops_propose_new_config(struct world *w, struct node *n)
 
 	if (w->s->member_changes && maybe_stop_leaving_node(w, n))
 		return;
-	if (w->s->handover && (!is_config_converged(w) || !sim_handover_may_commit(w, n)))
+	if (w->s->handover && (!ops_is_config_converged(w) || !sim_handover_may_commit(w, n)))
 		return;
 	if (grows && !w->spare_added)
 		boot_spare_node(w, cmd.value);
 
+	/* A daemon refuses a new configuration while it applies the last one. */
 	for (unsigned int i = 0; i < w->n_nodes && !w->violated; i++)
-		report_config_ready(w, &w->node[i], cmd.value);
+		if (!w->node[i].pending_config || !w->node[i].reload_delayed)
+			report_config_ready(w, &w->node[i], cmd.value);
 	if (!w->violated && !maybe_pause_group(w, n))
 		command_issue(w, &cmd);
 }
@@ -654,6 +652,21 @@ static bool is_in_view_of(const struct world *w, const struct node *n, unsigned 
 
 	core_get_self_info(n->core, (ha_time){node_local_time(n, w->now)}, &self);
 	return node_mask_has(self.view.members, node);
+}
+
+/*
+ * Returns whether `next` shortens the lease margin during a stop that may take the longer one. A
+ * real group that relies on the margin has stopped before it shrinks (J11).
+ */
+static bool cuts_stop_short(const struct world *w, const struct node *n,
+			    const struct core_config *next)
+{
+	if (!w->s->margins || next->lease_margin_us >= n->config.lease_margin_us)
+		return false;
+	for (unsigned int i = 0; i < n->config.n_resources; i++)
+		if (n->resource[i].pending && !n->resource[i].starting)
+			return true;
+	return false;
 }
 
 /*
@@ -678,8 +691,9 @@ void ops_apply_config(struct world *w, struct node *n, uint64_t hash, uint64_t g
 	 * Do not delay it while a node is being removed: a node that lost its disk in that period
 	 * would depend on the leaving node to recover its state (P7).
 	 */
-	if ((w->s->takeover_changes || w->s->handover) && !w->s->removes_node && !w->faults_over &&
-	    rng_chance(&n->rng, 850)) {
+	if (((w->s->takeover_changes || w->s->handover) && !w->s->removes_node && !w->faults_over &&
+	     rng_chance(&n->rng, 850)) ||
+	    cuts_stop_short(w, n, &config)) {
 		sim_trace(w, n->id, "takes its time to change over");
 		n->reload_delayed = true; /* retried by ops_fetch_missing_configs() */
 		return;
@@ -837,7 +851,7 @@ static void propose_adding_spare(struct world *w, struct node *n)
 		.node = n->id, .kind = REQUEST_CONFIG, .value = n->pending_config};
 
 	if (!n->pending_config || !decode_variant_hash(n->pending_config).with_spare ||
-	    !is_config_converged(w)) {
+	    !ops_is_config_converged(w)) {
 		ops_propose_new_config(w, n);
 		return;
 	}

@@ -65,6 +65,8 @@ CAMPAIGNS = {
     'system-volumes': Campaign('--system-disk --volumes --isolated', 'REACH_RUNS', 1000, 5, 500),
     'regroup': Campaign('--regroup', 'REGROUP_RUNS', 2000, 25, 1000),
     'regroup-disk': Campaign('--regroup --disk', 'REGROUP_RUNS', 2000, 25, 1000),
+    'regroup-volumes': Campaign('--regroup --volumes', 'REGROUP_RUNS', 500, 5, 250),
+    'regroup-databases': Campaign('--regroup --databases --keyless', 'REGROUP_RUNS', 250, 3, 250),
     'margins': Campaign('--regroup --margins', 'REGROUP_RUNS', 1000, 10, 500),
     'keyless-margins': Campaign('--keyless --regroup --margins', 'WITNESS_RUNS', 500, 5, 250),
     'departures': Campaign('--departures', 'DEPARTURE_RUNS', 1000, 10, 500),

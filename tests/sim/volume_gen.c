@@ -56,6 +56,9 @@ static void add_group_volume(struct schedule *s, unsigned int group)
 		c->resources[r].deps[0] = (uint16_t)(r - 1);
 	}
 	c->n_volumes = (uint8_t)(group + 1);
+	/* A valid configuration has no replica on a node that is yet to be added, or is removed. */
+	s->has_spare &= !node_mask_has(v->replica_nodes, c->n_nodes - 1U);
+	s->removes_node &= !node_mask_has(v->replica_nodes, s->leaving_node);
 }
 
 /*

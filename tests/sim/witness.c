@@ -306,7 +306,8 @@ static void receive_offer(struct world *w, struct node *n, struct sim_snapshot *
 	int r = core_witness_take_offer(&n->core, &offered->offer);
 	const char *older;
 
-	if (r < 0)
+	/* A witness that has missed several changes catches up once it reaches a node (J2). */
+	if (r < 0 && (r != -EINVAL || n->view.epoch))
 		world_report_violation(w, "WT8", "n%u cannot take an offer: %s", n->id,
 				       strerror(-r));
 	if (r <= 0)

@@ -529,6 +529,8 @@ void sim_handover_check_start(struct world *w, const struct node *n, unsigned in
 struct group_desired sim_handover_common_record(const struct world *w, unsigned int group,
 						const struct group_desired *record);
 
+#define CONFIG_HASH 1000 /* hash of the first configuration; later ones add an offset */
+
 /* How a configuration differs from the first one (tests/sim/member_change.c). */
 struct config_variant {
 	unsigned int extra_voter; /* 1 + the node with an extra vote; 0: none */
@@ -563,6 +565,8 @@ void ops_start_recovery_hook(struct world *w, struct node *n, const struct core_
 void ops_finish_recovery_hook(struct world *w, struct node *n, uint32_t operation, uint64_t run_id);
 void ops_power_cycle_node(struct world *w, struct node *n);
 void ops_propose_new_config(struct world *w, struct node *n);
+/* Returns whether no configuration change is in progress. */
+bool ops_is_config_converged(const struct world *w);
 void ops_apply_config(struct world *w, struct node *n, uint64_t hash, uint64_t generation);
 void ops_fetch_missing_configs(struct world *w);
 /* Reports the pending configuration as one whose client has closed its connection (C7). */
