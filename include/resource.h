@@ -286,6 +286,8 @@ struct resource_context {
 	void (*readiness_changed)(void *userdata);
 	/* Logs an event of this node about a resource. */
 	void (*log_event)(enum event_id id, uint16_t resource, const char *text, void *userdata);
+	/* Logs a crash after which systemd has restarted the resource by itself. May be NULL. */
+	void (*log_repair)(uint16_t resource, uint64_t down_us, const char *text, void *userdata);
 	/*
 	 * Fills in the fields of `context` that describe the state of the group and of this node.
 	 */

@@ -17,6 +17,7 @@
 #include "agent/daemon/node/bpf.h"
 #include "lib/startup/hot_restart.h"
 #include "agent/daemon/resource/recovery_hook.h"
+#include "include/ipc/manager.h"
 #include "include/ipc/worker.h"
 #include "agent/daemon/fence/watchdog.h"
 #include "agent/daemon/node/realtime.h"
@@ -27,9 +28,11 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define STORE_WAIT_US (2 * USEC_PER_SEC)
@@ -322,6 +325,21 @@ static void enable_realtime(struct agent *agent)
 	}
 }
 
+/* Returns 0 if that is unknown. The history dates a power cut of all nodes by this time. */
+static uint64_t time_since_last_run_us(const struct config *config)
+{
+	uint64_t now_us = clock_wall_us(), written_us;
+	char path[PATH_MAX];
+	struct stat st;
+
+	(void)snprintf(path, sizeof path, "%s/" MANAGER_ALIVE_FILE, config->state_directory);
+	if (stat(path, &st) < 0)
+		return 0;
+	written_us =
+		(uint64_t)st.st_mtim.tv_sec * USEC_PER_SEC + (uint64_t)st.st_mtim.tv_nsec / 1000;
+	return now_us > written_us ? now_us - written_us : 0;
+}
+
 static void log_daemon_started(struct agent *agent)
 {
 	struct event event = context_make_event(
@@ -334,6 +352,8 @@ static void log_daemon_started(struct agent *agent)
 	event.node = agent->ctx.self;
 	event.arg[0] = agent->event_log.incarnation;
 	event.arg[1] = (uint64_t)getpid();
+	if (!agent->hot_restarted)
+		event.arg[2] = time_since_last_run_us(agent->ctx.config);
 	(void)snprintf(event.text, sizeof event.text, "%sversion %s",
 		       agent->stays_stopped    ? "the cluster service remains stopped; "
 		       : !agent->hot_restarted ? ""

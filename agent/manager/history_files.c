@@ -2,6 +2,7 @@
 /* Keeps the history of interruptions in the state directory (docs/design/history.md). */
 #include "agent/manager/history.h"
 
+#include "include/ipc/manager.h"
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"
@@ -12,8 +13,7 @@
 #include <string.h>
 
 #define HISTORY_FILE "history"
-#define ALIVE_FILE   "history.alive"
-#define RUNS_MAX     64 /* the number of the daemon's runs in ALIVE_FILE */
+#define RUNS_MAX     64 /* the number of the daemon's runs in MANAGER_ALIVE_FILE */
 /* After this time without an event, no late one is expected from a node that is present. */
 #define QUIET_US	(300 * USEC_PER_SEC)
 #define PEER_TIMEOUT_US (5 * USEC_PER_SEC)
@@ -26,7 +26,7 @@ struct loader {
 	const struct request_context *req;
 	struct history *history;
 	struct history_input input;
-	json_t *runs; /* the content of ALIVE_FILE: an object for each run of the daemon */
+	json_t *runs; /* the content of MANAGER_ALIVE_FILE: an object for each run of the daemon */
 	int64_t alive_us[RUNS_MAX];
 	bool is_damaged, is_unreadable, is_catching_up;
 };
@@ -114,7 +114,7 @@ static void read_alive_file(struct loader *l)
 	const json_t *run;
 	size_t i;
 
-	l->runs = json_load_file(get_path(l->req, ALIVE_FILE, path), 0, NULL);
+	l->runs = json_load_file(get_path(l->req, MANAGER_ALIVE_FILE, path), 0, NULL);
 	if (!json_is_array(l->runs))
 		l->runs = exit_if_null(json_array());
 	l->input.alive_us = l->alive_us;
@@ -191,7 +191,7 @@ static void note_that_daemon_runs(struct loader *l)
 	}
 	(void)json_object_set_new(run, "alive_us", json_integer((json_int_t)clock_wall_us()));
 	/* Without the file, each update would seem to be the first of this run. */
-	if (save_json_without_sync(get_path(l->req, ALIVE_FILE, path), l->runs))
+	if (save_json_without_sync(get_path(l->req, MANAGER_ALIVE_FILE, path), l->runs))
 		l->is_catching_up =
 			l->req->now.us - (uint64_t)field_get_int(run, "started_boot_us") <
 			CATCH_UP_US;

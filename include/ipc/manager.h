@@ -18,6 +18,8 @@
 #define MANAGER_PROGRAM "holdfast-manager"
 /* How often holdfastd has the history updated if there are no events. */
 #define MANAGER_HISTORY_US (30 * USEC_PER_SEC)
+/* In the state directory. Each update of the history rewrites it. */
+#define MANAGER_ALIVE_FILE "history.alive"
 
 /* One-byte messages that the manager sends back on its standard input, which is a socket. */
 enum manager_notification {

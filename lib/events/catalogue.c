@@ -10,7 +10,8 @@
 static const struct event_info catalogue[] = {
 	/* ---- the daemon, nodes, views and leases ---- */
 	{EVENT_AGENT_STARTED, EVENT_NOTICE, "agent-started",
-	 {"incarnation", "process ID; 0 if holdfastd was already running"},
+	 {"incarnation", "process ID; 0 if holdfastd was already running",
+	  "time since the previous holdfastd was last known to run; 0 if unknown"},
 	 "{1?the cluster service|holdfastd} has started on {origin}{text}"},
 	{EVENT_AGENT_STOPPED, EVENT_NOTICE, "agent-stopped", {"incarnation"},
 	 "the cluster service on {origin} has stopped cleanly{text}. No groups run there now"},
@@ -451,7 +452,8 @@ static const struct event_info catalogue[] = {
 	 "resource {resource} failed to stop on {node}{text}. It may still be running, so group "
 	 "{group} cannot start on another node. Stop it manually, then run: holdfast group start "
 	 "{group}"},
-	{EVENT_RESOURCE_LOST, EVENT_ERROR, "resource-lost", {"operation", "duration"},
+	{EVENT_RESOURCE_LOST, EVENT_ERROR, "resource-lost",
+	 {"operation", "duration", "how long it was down if systemd has restarted it; otherwise 0"},
 	 "resource {resource} of group {group} stopped unexpectedly on {node}{text}"},
 	{EVENT_RESOURCE_TIMEOUT, EVENT_ERROR, "resource-timeout", {"operation", "duration"},
 	 "an operation on resource {resource} of group {group} timed out on {node} after "

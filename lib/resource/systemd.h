@@ -39,8 +39,11 @@ struct systemd_config {
 	 * resource by then.
 	 */
 	void (*lost)(const char *unit, const char *text, void *userdata);
-	/* Called when a watched unit runs again after a failure, without our help. May be NULL. */
-	void (*repaired)(const char *unit, const char *text, void *userdata);
+	/*
+	 * Called when a watched unit runs again after a failure, without our help. `down_us` is not
+	 * 0. May be NULL.
+	 */
+	void (*repaired)(const char *unit, uint64_t down_us, const char *text, void *userdata);
 	/* Called, possibly repeatedly, as soon as a watched unit is not running. May be NULL. */
 	void (*interrupted)(const char *unit, void *userdata);
 	/*

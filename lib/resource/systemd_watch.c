@@ -37,7 +37,8 @@ struct unit_watch {
 	 * the unit is not in that state.
 	 */
 	ha_time active_since, restarts_since;
-	char failure[24]; /* systemd's result of a failure that is not yet reported, or "" */
+	char failure[24];  /* systemd's result of a failure that is not yet reported, or "" */
+	ha_time failed_at; /* when systemd first signalled `failure` */
 	enum unit_life life;
 	struct exit_watch exit;
 };
@@ -146,7 +147,9 @@ static void report_repaired_failure(struct unit_watch *watch)
 		       watch->unit, watch->failure);
 	watch->failure[0] = '\0';
 	if (config->repaired)
-		config->repaired(watch->unit, text, config->userdata);
+		config->repaired(watch->unit,
+				 ha_time_since(clock_boottime(), watch->failed_at) ?: 1, text,
+				 config->userdata);
 }
 
 static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
@@ -247,8 +250,11 @@ static int on_properties_changed(sd_bus_message *m, void *userdata, sd_bus_error
 		follow_life_cycle(watch, &change);
 	/* A restart resets the property Result within 100 ms, so a query could come too late. */
 	if (change.result && strcmp(change.result, "success") != 0 &&
-	    !systemd_has_pending_operation(watch->systemd, watch->unit))
+	    !systemd_has_pending_operation(watch->systemd, watch->unit)) {
+		if (!*watch->failure)
+			watch->failed_at = clock_boottime();
 		(void)snprintf(watch->failure, sizeof watch->failure, "%s", change.result);
+	}
 	if (!watch->timer) /* if the timer is running, it will query the state soon */
 		query_active_state(watch);
 	return 0;

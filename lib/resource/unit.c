@@ -41,13 +41,13 @@ static void on_unit_lost(const char *unit, const char *text, void *userdata)
 	ctx->process_events(ctx->userdata);
 }
 
-static void on_unit_repaired(const char *unit, const char *text, void *userdata)
+static void on_unit_repaired(const char *unit, uint64_t down_us, const char *text, void *userdata)
 {
 	const struct resource_context *ctx = resources_get_context(userdata);
 	uint16_t index = find_resource_by_unit(ctx->config, unit);
 
-	if (index != UINT16_MAX)
-		ctx->log_event(EVENT_RESOURCE_LOST, index, text, ctx->userdata);
+	if (index != UINT16_MAX && ctx->log_repair)
+		ctx->log_repair(index, down_us, text, ctx->userdata);
 }
 
 static void on_unit_interrupted(const char *unit, void *userdata)

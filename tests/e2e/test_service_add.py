@@ -185,6 +185,8 @@ def test_crash_that_systemd_repairs_is_logged(c):
         'app.service failed (signal); systemd has restarted it'
     ]
     assert not c.events('n1', 'resource-restarting')
+    crash = json.loads(c.run('n2', 'holdfast availability app --json'))['interruptions'][-1]
+    assert crash['kind'] == 'crash' and not crash['ongoing'] and crash['length_us'] > 0
 
 
 @pytest.mark.slow

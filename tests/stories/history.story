@@ -70,6 +70,7 @@ story a hang counts from the first failed check, also without a recovery
 	at 11s n0 logs MONITOR_ERROR with arg[0]=m1; at 12s n0 logs MONITOR_ERROR with arg[0]=m0
 	at 15s n0 logs MONITOR_NORMAL with arg[0]=m0
 	record() = 1; entry 0 is CHECK from 10s for 5s; entry_of(0).unnoticed_us = 3s
+	list() = 1; rows[0].group contains "web"
 
 story an injected failure interrupts only through its recovery
 	web runs on n0; at 9s n0 logs MONITOR_FAILING with arg[0]=m0
@@ -114,6 +115,25 @@ story a blackout counts from the last sign of life, if there is one
 	call last_sign_of_life 600s; record() = 2; entry 0 is NO_DAEMON from 600s for 300s
 	entry 1 is BLACKOUT from 600s for 305s; entry_of(1).unconfirmed_us = 300s
 
+story a peer that has booted first has not watched the owner, which reports its last sign of life
+	web runs on n0; at 5s n1 logs LEASE_VALID; at 900s n1 logs AGENT_STARTED with arg[0]=2 arg[1]=99
+	at 902s n1 assigns web to n1 from n0 for FAILOVER; at 905s n1 has web GROUP_ONLINE
+	call reboot n1 3; record() = 2; entry 1 is BLACKOUT from 902s for 3s
+	entry_of(1).unnoticed_us > 900s
+	at 950s n0 logs AGENT_STARTED with arg[0]=2 arg[1]=99 arg[2]=350s; call reboot n0 6
+	at 951s n1 logs NODE_REACHABLE of n0; call reboot n1 7
+	record() = 2; entry 1 is BLACKOUT from 600s for 305s
+
+story a peer that has booted first does not make a blackout look like a restart of the owner
+	web runs on n0; at 5s n1 logs LEASE_VALID; at 900s n1 logs AGENT_STARTED with arg[0]=2 arg[1]=99
+	at 901s n0 logs AGENT_STARTED with arg[0]=2 arg[1]=99 arg[2]=301s
+	at 901001ms n1 logs NODE_RESTARTED of n0; at 905s n0 has web GROUP_ONLINE
+	call reboot n1 3; call reboot n0 3; record() = 2; entry 1 is BLACKOUT from 600s for 305s
+
+story a crash that systemd has repaired is over
+	web runs on n0; at 10300ms n0 has web RESOURCE_LOST with resource=r0 arg[2]=300ms
+	record() = 1; entry 0 is CRASH from 10s for 300ms; entry 0 is unplanned
+
 story the events of a daemon before its start are no sign of life of the previous one
 	web runs on n0; at 899999ms n0 logs WATCHDOG_ARMED
 	at 900s n0 logs AGENT_STARTED with arg[0]=2 arg[1]=99
@@ -138,6 +158,13 @@ story a stopped resource does not hide a failover
 story a removed group is not down
 	web runs on n0; at 10s n0 has web GROUP_STOPPING with arg[0]=CAUSE_CONFIG_CHANGE
 	at 11s n0 logs CONFIG_APPLIED; call remove_web yes; record() = 1; length_of(0) = 1s
+
+story the removal of a floating IP is no interruption
+	web runs on n0; at 10s n0 logs REQUEST_RECEIVED with arg[0]=REQUEST_RESOURCE_STOP arg[3]=1
+	set newest().event.group=g0 newest().event.resource=r0
+	at 10001ms n0 has web RESOURCE_STOPPING with resource=r0
+	record() = 1; entry_of(0).kind = HISTORY_RESTART
+	at 11s n0 logs CONFIG_APPLIED; call remove_web yes; record() = 0
 
 story overlapping maintenance modes count once, and only within the period
 	web runs on n0; at 10s n0 logs MAINTENANCE_STARTED

@@ -38,15 +38,32 @@ static void on_readiness_changed(void *userdata)
 	prereq_schedule_check(&agent->prereqs, clock_boottime());
 }
 
-static void log_resource_event(enum event_id id, uint16_t resource, const char *text,
-			       void *userdata)
+static struct event make_resource_event(struct agent *agent, enum event_id id, uint16_t resource,
+					const char *text)
 {
-	struct agent *agent = userdata;
 	struct event event = context_make_event(&agent->ctx, id);
 
 	event.resource = resource;
 	event.group = agent->ctx.config->resources[resource].group;
 	(void)snprintf(event.text, sizeof event.text, "%s", text);
+	return event;
+}
+
+static void log_resource_event(enum event_id id, uint16_t resource, const char *text,
+			       void *userdata)
+{
+	struct agent *agent = userdata;
+	struct event event = make_resource_event(agent, id, resource, text);
+
+	agent->ctx.log_event(&agent->ctx, &event);
+}
+
+static void log_repair(uint16_t resource, uint64_t down_us, const char *text, void *userdata)
+{
+	struct agent *agent = userdata;
+	struct event event = make_resource_event(agent, EVENT_RESOURCE_LOST, resource, text);
+
+	event.arg[2] = down_us;
 	agent->ctx.log_event(&agent->ctx, &event);
 }
 
@@ -207,6 +224,7 @@ int resource_ops_init(struct agent *agent)
 		.process_events = on_resource_progress,
 		.readiness_changed = on_readiness_changed,
 		.log_event = log_resource_event,
+		.log_repair = log_repair,
 		.describe = fill_exec_context,
 		.is_in_doubt = is_in_doubt,
 		.instance = get_clone_instance_input,

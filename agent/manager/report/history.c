@@ -261,19 +261,48 @@ static bool is_daemon_start(const struct pass *p, const struct event *e)
 	       e->origin == p->event->origin;
 }
 
-/* Returns whether another daemon has been running before and after the current event. */
-static bool has_peer_survived(const struct pass *p)
+/* Returns false if the node's next event is from another run of its daemon. */
+static bool survives_current_event(const struct pass *p, const struct history_node *node)
 {
-	for (size_t i = p->index; i < p->n && p->records[i].at_us <= p->now_us + START_US; i++) {
+	for (size_t i = p->index; i < p->n; i++) {
 		const struct event_record *r = p->records[i].record;
-		const struct history_node *peer =
-			find_node(p->history, name_of(p, NAMED_NODE, r->event.origin));
 
-		if (r->event.id == EVENT_NODE_RESTARTED && r->event.node == p->event->origin &&
-		    peer && peer->incarnation == (int64_t)r->origin_incarnation)
-			return true;
+		if (strcmp(name_of(p, NAMED_NODE, r->event.origin), node->name) == 0)
+			return (int64_t)r->origin_incarnation == node->incarnation &&
+			       r->event.id != EVENT_AGENT_STARTED;
 	}
 	return false;
+}
+
+/* Returns whether another daemon has run without a break since the node's latest event. */
+static bool was_watched(const struct pass *p, const struct history_node *node)
+{
+	const struct history *h = p->history;
+
+	for (const struct history_node *peer = h->nodes; peer < h->nodes + h->n_nodes; peer++)
+		if (peer != node && !peer->stopped && peer->started_us <= node->heard_us &&
+		    survives_current_event(p, peer))
+			return true;
+	return false;
+}
+
+/*
+ * Returns when the node's daemon was last known to run, or 0. The node reports that when it
+ * returns, so that the history of a node that failed earlier has it too.
+ */
+static int64_t find_last_sign_of_life(const struct pass *p, const struct history_node *node)
+{
+	for (size_t i = p->index; i < p->n; i++) {
+		const struct event *e = &p->records[i].record->event;
+
+		if (e->id == EVENT_AGENT_STARTED &&
+		    strcmp(name_of(p, NAMED_NODE, e->origin), node->name) == 0)
+			return e->arg[2] && e->arg[2] < (uint64_t)p->records[i].at_us
+				       ? later_of(p->records[i].at_us - (int64_t)e->arg[2],
+						  node->watched_us)
+				       : node->watched_us;
+	}
+	return node->watched_us;
 }
 
 /* ---- Entries ---- */
@@ -554,20 +583,26 @@ static bool is_in_maintenance(const struct pass *p, const struct history_group *
 
 static void on_resource_lost(struct pass *p, struct history_group *g, const char *resource)
 {
-	struct history_entry *entry = begin_interruption(p, g, HISTORY_CRASH, resource, p->now_us);
+	/* A crash that systemd has repaired is logged at its end, with its length. */
+	uint64_t repaired_after_us = p->event->arg[2];
+	struct history_entry *entry = begin_interruption(p, g, HISTORY_CRASH, resource,
+							 time_before_event(p, repaired_after_us));
 	const char *text = p->event->text;
 
-	mark_recovering(g, resource);
+	if (!repaired_after_us)
+		mark_recovering(g, resource);
 	/* A check may notice the crash first. */
 	if (!entry && g->open.kind == HISTORY_CHECK && g->open.start_us > p->now_us - SECOND_US) {
 		entry = &g->open;
 		entry->kind = HISTORY_CRASH;
 	}
-	if (!entry)
-		return;
-	entry->planned = is_in_maintenance(p, g);
-	set_cause(entry, "resource %s stopped unexpectedly on %s%s%s", resource, g->owner,
-		  *text ? ": " : "", text);
+	if (entry) {
+		entry->planned = is_in_maintenance(p, g);
+		set_cause(entry, "resource %s stopped unexpectedly on %s%s%s", resource, g->owner,
+			  *text ? ": " : "", text);
+	}
+	if (repaired_after_us)
+		end_interruption_if_served(p, g);
 }
 
 /*
@@ -713,15 +748,16 @@ static void end_silence(struct pass *p, struct history_node *node, bool was_blin
 
 /* Called when an event proves that the owner no longer serves the group. */
 static void begin_node_loss(struct pass *p, struct history_group *g,
-			    const struct history_node *node, bool was_watched)
+			    const struct history_node *node)
 {
 	int64_t start_us = node->silent_us ?: p->now_us;
-	bool is_blackout = !node->silent_us && !was_watched;
-	bool is_dated = node->watched_us > node->heard_us - HISTORY_ALIVE_US;
+	bool is_blackout = !node->silent_us && !was_watched(p, node);
+	int64_t alive_us = find_last_sign_of_life(p, node);
+	bool is_dated = alive_us > node->heard_us - HISTORY_ALIVE_US && alive_us <= p->now_us;
 	struct history_entry *entry;
 
 	if (is_blackout && is_dated)
-		start_us = later_of(node->watched_us, node->heard_us);
+		start_us = later_of(alive_us, node->heard_us);
 	entry = begin_interruption(p, g, is_blackout ? HISTORY_BLACKOUT : HISTORY_NODE_LOSS, NULL,
 				   start_us);
 	g->blocked = true;
@@ -745,24 +781,23 @@ static void begin_node_loss(struct pass *p, struct history_group *g,
 static void on_node_confirmed_down(struct pass *p, const struct history_node *node)
 {
 	for_each_group(g, p->history) if (node->silent_us && is_owner(g, node) && g->online &&
-					  !g->blocked) begin_node_loss(p, g, node, true);
+					  !g->blocked) begin_node_loss(p, g, node);
 }
 
 static void on_cluster_service_started(struct pass *p)
 {
-	bool was_watched = has_peer_survived(p);
-
 	for_each_group(g, p->history)
 	{
 		remove_from_list(g->cut_off, p->origin->name);
 		if (!is_owner(g, p->origin))
 			continue;
 		if (g->online && !g->blocked)
-			begin_node_loss(p, g, p->origin, was_watched);
+			begin_node_loss(p, g, p->origin);
 		g->online = false;
 	}
 	end_silence(p, p->origin, false);
 	p->origin->lease_lost_us = p->origin->watched_us = 0;
+	p->origin->started_us = p->now_us;
 }
 
 /* In maintenance mode, a node stops without stopping its groups. */
@@ -794,7 +829,7 @@ static void on_group_online(struct pass *p, struct history_group *g)
 	/* The event that ended the service on the previous owner is lost, or ordered too late. */
 	if (previous && previous != p->origin && g->online && !g->blocked) {
 		if (p->event->arg[0] == CAUSE_FAILOVER || p->event->arg[0] == CAUSE_START)
-			begin_node_loss(p, g, previous, p->event->arg[0] == CAUSE_FAILOVER);
+			begin_node_loss(p, g, previous);
 		else if (p->event->arg[0] == CAUSE_ADMIN)
 			begin_stop_by_command(p, g);
 		else
@@ -821,7 +856,7 @@ static void on_group_placed(struct pass *p, struct history_group *g)
 	if (owner && g->online && !g->blocked &&
 	    strcmp(g->owner, name_of(p, NAMED_NODE, e->node)) != 0 &&
 	    (e->arg[0] == CAUSE_FAILOVER || e->arg[0] == CAUSE_START))
-		begin_node_loss(p, g, owner, e->arg[0] == CAUSE_FAILOVER);
+		begin_node_loss(p, g, owner);
 	if (g->open.start_us && !g->open.resources[0] && e->node != NODE_NONE)
 		g->open.number = p->number;
 }
@@ -1019,6 +1054,16 @@ static void drop_removed_resources(const struct pass *p, char list[HISTORY_NAMES
 			remove_from_list(list, name);
 }
 
+/* Whether the interruption is only the stop of floating IPs that a change has then removed. */
+static bool is_removal(const struct pass *p, const struct history_entry *entry)
+{
+	char remaining[HISTORY_NAMES_SIZE];
+
+	memcpy(remaining, entry->resources, sizeof remaining);
+	drop_removed_resources(p, remaining);
+	return entry->kind == HISTORY_RESTART && entry->resources[0] && !remaining[0];
+}
+
 /* A group or resource that was stopped in order to remove it is not down. */
 static void on_config_applied(struct pass *p)
 {
@@ -1030,6 +1075,8 @@ static void on_config_applied(struct pass *p)
 		}
 		drop_removed_resources(p, g->stopped);
 		drop_removed_resources(p, g->recovering);
+		if (g->open.start_us && is_removal(p, &g->open))
+			g->open = (struct history_entry){0};
 		end_interruption_if_served(p, g);
 	}
 }
@@ -1140,19 +1187,6 @@ static void notice_missing_events(struct pass *p, const struct event_record *r)
 	add_blind_spot(h, HISTORY_MAINTENANCE, "", h->maintenance_us, known_us);
 	h->maintenance_us = 0;
 	add_blind_spot(h, HISTORY_NO_RECORDS, "", known_us, p->now_us);
-}
-
-/* Returns false if the node's next event is from another run of its daemon. */
-static bool survives_current_event(const struct pass *p, const struct history_node *node)
-{
-	for (size_t i = p->index; i < p->n; i++) {
-		const struct event_record *r = p->records[i].record;
-
-		if (strcmp(name_of(p, NAMED_NODE, r->event.origin), node->name) == 0)
-			return (int64_t)r->origin_incarnation == node->incarnation &&
-			       r->event.id != EVENT_AGENT_STARTED;
-	}
-	return false;
 }
 
 /* Records the time before the first daemon of the cluster has started. */

@@ -84,9 +84,10 @@ struct history_node {
 	char name[NAME_SIZE];
 	int64_t incarnation, origin_number; /* Those of its latest event. */
 	int64_t heard_us;		    /* The time of its latest event. */
-	int64_t watched_us;    /* This node's daemon still ran then, and had not missed the node. */
-	int64_t silent_us;     /* When it fell silent, if a peer finds it unreachable. */
-	int64_t unnoticed_us;  /* Its groups may have failed this much before `silent_us`. */
+	int64_t started_us;   /* When its cluster service last started, if the records have that. */
+	int64_t watched_us;   /* This node's daemon still ran then, and had not missed the node. */
+	int64_t silent_us;    /* When it fell silent, if a peer finds it unreachable. */
+	int64_t unnoticed_us; /* Its groups may have failed this much before `silent_us`. */
 	int64_t lease_lost_us; /* When it lost its lease, if it has none. */
 	bool stopped;	       /* Its cluster service has stopped cleanly. */
 };

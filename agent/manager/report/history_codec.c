@@ -58,6 +58,7 @@ static const struct field entry_fields[] = {
 	FIELD(history_node, NUMBER, incarnation),
 	FIELD(history_node, NUMBER, origin_number),
 	FIELD(history_node, NUMBER, heard_us),
+	FIELD(history_node, NUMBER, started_us),
 	FIELD(history_node, NUMBER, watched_us),
 	FIELD(history_node, NUMBER, silent_us),
 	FIELD(history_node, NUMBER, unnoticed_us),

@@ -45,7 +45,11 @@ static void fill_timeline_summary(const struct timeline_source *source,
 		.planned = timeline->planned,
 		.interruption = timeline_find_interruption(source, anchor)};
 	copy_object_name(source, NAMED_NODE, anchor->event.origin, row->origin);
-	copy_object_name(source, NAMED_GROUP, anchor->event.group, row->group);
+	/* The event of a monitor names no group. */
+	if (row->interruption)
+		(void)snprintf(row->group, sizeof row->group, "%s", row->interruption->group);
+	else
+		copy_object_name(source, NAMED_GROUP, anchor->event.group, row->group);
 	(void)snprintf(row->title, sizeof row->title, "%s", timeline->title);
 }
 
