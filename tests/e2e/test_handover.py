@@ -70,6 +70,16 @@ def test_isolated_service_keeps_its_process_and_needs_no_lease(c):
     c.expect_answer(ADDRESS, 'n1')
 
 
+def test_old_address_stays_away_from_a_service_that_has_returned(c):
+    c.install_unit()
+    add(c)
+    c.run('n1', LEAVE)
+    add(c)
+    c.run('n1', 'holdfast set app address=10.0.0.110/24 --yes')
+    c.expect_answer(ADDRESS.replace('100', '110'), 'n1')
+    c.run('n1', '! ip address | grep 10.0.0.100')
+
+
 def test_other_service_of_the_group_stays_and_the_first_can_return(c):
     c.install_unit()
     c.install_unit(f'ExecStart={SERVER} 8081', 'second')

@@ -13,10 +13,8 @@
  * An alias in /etc would make the unit count as enabled, and its package would then start it on a
  * standby.
  */
-#define ALIAS_DIRECTORY	  "/usr/local/lib/systemd/system"
-#define DROP_IN_DIRECTORY "/etc/systemd/system/%.255s.d"
-#define DROP_IN		  DROP_IN_DIRECTORY "/holdfast.conf"
-#define UNIT_FILE_MAX	  65536
+#define ALIAS_DIRECTORY "/usr/local/lib/systemd/system"
+#define UNIT_FILE_MAX	65536
 
 static void reload_systemd(void)
 {

@@ -210,6 +210,9 @@ static void write_address_unit(const struct handover *handover)
 	each_string (unit, handover->units)
 		if (unit_has_suffix(check_unit_name(unit), ".service"))
 			(void)fprintf(out, "Before=%s\n", unit);
+	/* If the service is added to the cluster again, its addresses must not stay behind. */
+	each_string (unit, handover->units)
+		(void)fprintf(out, "ConditionPathExists=!" DROP_IN "\n", unit);
 	(void)fputs("\n[Service]\nType=oneshot\n", out);
 	each_item (kept, handover->addresses)
 		(void)fprintf(out, "ExecStart=%s address replace %s/%d dev %s%s\n",

@@ -19,6 +19,10 @@ void unit_claim(const char *unit, const char *run_directory);
 /* Undoes unit_claim(), also in part. */
 void unit_release(const char *unit);
 
+/* Formats that take the name of a unit. The file exists while the unit is claimed. */
+#define DROP_IN_DIRECTORY "/etc/systemd/system/%.255s.d"
+#define DROP_IN		  DROP_IN_DIRECTORY "/holdfast.conf"
+
 /* ---- order.c ---- */
 
 /*
