@@ -228,7 +228,7 @@ static const struct {
 	 "services and resources move with their group: holdfast group move NAME [NODE]"},
 	{"clear|unmove|unmigrate",
 	 "moving a group creates no constraint, so there is nothing to clear. To move a group "
-	 "back: holdfast group move GROUP NODE"},
+	 "back: holdfast group move GROUP NODE. To clear its failures: holdfast group start GROUP"},
 	{"cleanup|refresh|reprobe|failcount",
 	 "to clear the failures of a group and try again: holdfast group start GROUP"},
 	{"cluster enable|cluster disable", "to start Holdfast at boot: systemctl enable holdfast"},
@@ -238,7 +238,7 @@ static const struct {
 	 "to start a service: holdfast group start NAME, or holdfast resource start RESOURCE"},
 	{"disable|stop",
 	 "to stop a service: holdfast group stop NAME, or holdfast resource stop RESOURCE"},
-	{"restart",
+	{"restart|service reload",
 	 "to restart a service: holdfast service restart SERVICE, or holdfast resource restart "
 	 "RESOURCE"},
 	{"cluster setup|cluster create|cluster init|init|auth",
@@ -252,9 +252,18 @@ static const struct {
 	 "priority|prefer|preempt|nopreempt|track_script",
 	 "to change a setting or a constraint: holdfast set OBJECT KEY=VALUE. To list the keys: "
 	 "holdfast set OBJECT"},
+	{"service delete|service del|service rm|forget",
+	 "to take a service out of the cluster: holdfast service remove SERVICE [--keep-running]"},
+	{"services|service ls|service show|service status",
+	 "to list the services: holdfast service list"},
+	{"watchdog", "to enable the watchdog on all nodes: holdfast set cluster watchdog=true"},
+	{"rename|alert|alerts|undo|rollback", "to edit the configuration: holdfast config edit"},
 	{"configure|edit|resource create|resource delete|group create|group add|group delete",
 	 "to add a service: holdfast service add UNIT. For other resources: holdfast config edit"},
-	{"log|logs|history|journal", "to see what happened: holdfast events, or holdfast explain"},
+	{"downtime|uptime|outages|sla", "to report the downtime: holdfast availability [SERVICE]"},
+	{"log|logs|history|journal|why",
+	 "to see what happened: holdfast events, or holdfast explain [SERVICE]. A service's own log "
+	 "is in the journal of its node"},
 	{"vip|vips|ip|address|vrrp|master|primary",
 	 "to see which node has a floating IP (VIP): holdfast status [ADDRESS]"},
 	{"mon|crm_mon|watch|top", "to watch the cluster: holdfast status --watch"},
@@ -321,7 +330,8 @@ void cli_fail_unknown_option(struct cli *cli, const struct cli_command *command,
 
 	update_guess_from_options(&guess, arg, command ? command->options : NULL);
 	update_guess_from_options(&guess, arg, cli_common_options);
-	if (guess.name)
+	/* A typing error must not lead to an option that overrides the checks. */
+	if (guess.name && (strcmp(guess.name, "force") != 0 || guess.distance < 2))
 		cli_usage_error(cli, "unknown option '--%s'; did you mean '--%s'?", arg,
 				guess.name);
 	cli_usage_error(cli, "unknown option '--%s'", arg);

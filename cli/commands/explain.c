@@ -74,6 +74,29 @@ static enum cli_exit list_failovers(struct cli *cli, const char *group)
 	return CLI_OK;
 }
 
+/* The default timeline is that of the last placement, which a restart in place does not change. */
+static void print_later_interruption(const struct cli *cli, const char *group, const json_t *reply)
+{
+	const json_t *steps = field_get_array(reply, "steps"), *row;
+	const json_t *last = json_array_get(steps, json_array_size(steps) - 1);
+	int64_t ended_us = field_get_int(field_get_object(last, "event"), "local_wall_us");
+	struct cli quiet = cli_copy_quiet(cli);
+	_cleanup_json_ json_t *list = last ? call_agent(&quiet, "GetFailovers",
+							json_pack("{s:b}", "all", true), TIMEOUT_US)
+					   : NULL;
+
+	/* The newest comes first. */
+	field_each (row, list, "failovers") {
+		if ((group && !field_equals(row, "group", group)) ||
+		    !field_get_int(row, "number") ||
+		    field_get_int(row, "started_wall_us") <= ended_us)
+			continue;
+		text_printf(cli->out, "\nLater: %s. See: holdfast explain --event %lld\n",
+			    field_get_string(row, "title"), field_get_int(row, "number"));
+		return;
+	}
+}
+
 enum cli_exit cli_explain_failover(struct cli *cli, const struct cli_args *args)
 {
 	json_int_t number = (json_int_t)cli_option_number(cli, args, "event");
@@ -109,5 +132,7 @@ enum cli_exit cli_explain_failover(struct cli *cli, const struct cli_args *args)
 	if (json_array_size(field_get_array(reply, "waits")) > 0)
 		fputs("\nNow:\n", cli->out);
 	print_bullet_list(cli->out, reply, "waits");
+	if (!by_number)
+		print_later_interruption(cli, args->arg[0], reply);
 	return CLI_OK;
 }

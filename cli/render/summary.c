@@ -340,6 +340,9 @@ static void print_group_problems(const struct render *render, const json_t *stat
 		if (*where)
 			text_printf(out, "%swaits until %s is confirmed off",
 				    has_failed ? "; " : "", where);
+		else if (field_equals(group, "status", "Online"))
+			text_printf(out, ". To clear that: holdfast group start %s",
+				    field_get_string(group, "name"));
 		fputc('\n', out);
 	}
 }
