@@ -300,17 +300,19 @@ const json_t *call_get_status_with_services(struct cli *cli, uint64_t timeout_us
 
 const json_t *call_status_find_service(const json_t *status, const char *name)
 {
-	const json_t *service = field_find_by_name(status, "services", name);
+	const json_t *service = field_find_by_name(status, "services", name), *entry;
 	size_t n = strlen(name);
 
 	if (service)
 		return service;
 	field_each (service, status, "services") {
-		const char *unit = field_get_string(service, "unit");
+		field_each (entry, service, "units") {
+			const char *unit = json_string_value(entry) ?: "";
 
-		if (n && strncmp(unit, name, n) == 0 &&
-		    (!unit[n] || strcmp(unit + n, ".service") == 0))
-			return service;
+			if (n && strncmp(unit, name, n) == 0 &&
+			    (!unit[n] || strcmp(unit + n, ".service") == 0))
+				return service;
+		}
 	}
 	return NULL;
 }

@@ -542,7 +542,7 @@ const struct cli_command cli_commands[] = {
 	 "OBJECT is a service, group, resource, monitor, node or exclusion, or 'cluster'. Without "
 	 "KEY=VALUE, lists its keys. The command shows the effect first, keeps the comments in the "
 	 "file, and changes all nodes or none. Examples for a service:\n"
-	 "address=10.0.0.101/24\n"
+	 "address=10.0.0.101/24,10.0.0.102/24\n"
 	 "check=http://10.0.0.101/health interval=10s\n"
 	 "restarts=3 failover_delay=2s\n"
 	 "nodes=n2,n1 failback=auto\n"
@@ -563,7 +563,7 @@ const struct cli_command cli_commands[] = {
 	 "waits until the service answers. One running instance is adopted, and the others are "
 	 "stopped. A failure or Ctrl-C undoes all changes.",
 	 service_add_options, cli_service_add, NULL},
-	{"service remove", "UNIT", 1, 1, "stop a systemd service and remove it from the cluster",
+	{"service remove", "SERVICE", 1, 1, "stop a systemd service and remove it from the cluster",
 	 "Also removes the address, disk and health check that 'service add' has created.",
 	 service_remove_options, cli_service_remove, NULL},
 	{"service check", "NAME", 1, 1, "compare the standbys of a service with its owner",

@@ -849,6 +849,8 @@ _must_check_ int config_find_object(const struct config *config, enum config_sec
 #define config_find_group(config, name)	   config_find_object(config, CONFIG_GROUP, name)
 #define config_find_resource(config, name) config_find_object(config, CONFIG_RESOURCE, name)
 #define config_find_monitor(config, name)  config_find_object(config, CONFIG_MONITOR, name)
+/* Returns whether a floating IP of the configuration has the address of `fip`. */
+bool config_has_address(const struct config *config, const struct net_fip_config *fip);
 /* Returns the index of a node, even if it was removed, or -ENOENT. */
 _must_check_ int config_find_node_slot(const struct config *config, const char *name);
 /*

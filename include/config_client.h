@@ -17,8 +17,9 @@
 #define CONFIG_TXN_NODES_MAX   32
 #define CONFIG_TXN_ERRMSG_SIZE (VARLINK_HOST_ERROR_SIZE + 256)
 
-/* Parts of two warnings in transaction.problems, which `holdfast set` treats specially. */
+/* Parts of warnings in transaction.problems, which `holdfast set` treats specially. */
 #define CONFIG_WARNING_REVERTS		"the file reverts changes made by configuration"
+#define CONFIG_WARNING_MANUAL_EDITS	"has manual edits on this node that were never applied"
 #define CONFIG_WARNING_UNUSABLE_ADDRESS "this node cannot use the new address"
 
 /* The daemon of one participating node. */

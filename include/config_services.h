@@ -36,6 +36,11 @@ bool config_find_service(const struct config *config, const char *name, struct c
 struct config_service config_group_as_service(const struct config *config, uint16_t group);
 bool config_service_has_resource(const struct config *config, const struct config_service *service,
 				 uint16_t resource);
+/* Whether the resource is the main unit or a further one. The service must have a main resource. */
+bool config_service_has_unit(const struct config *config, const struct config_service *service,
+			     uint16_t resource);
+/* `name` is that of a unit, with or without ".service". */
+bool config_resource_runs_unit(const struct resource_config *resource, const char *name);
 bool config_service_has_monitor(const struct config *config, const struct config_service *service,
 				uint16_t monitor);
 /*
@@ -69,6 +74,15 @@ struct config_violation {
  */
 struct config_violation config_find_violation(const struct config *config,
 					      const uint8_t placement[GROUPS_MAX], uint16_t group);
+/*
+ * Returns whether the group violates a rule with `to` and `after` that it did not violate with
+ * `from` and `before`. Both configurations must have the same groups and nodes.
+ */
+bool config_adds_violation(const struct config *from, const uint8_t before[GROUPS_MAX],
+			   const struct config *to, const uint8_t after[GROUPS_MAX],
+			   uint16_t group);
+/* Returns whether one rule puts the groups on the same node, and another keeps them apart. */
+bool config_rules_contradict(const struct config *config, uint16_t a, uint16_t b);
 /*
  * Finds a node among `usable` on which the group and its colocated groups would violate no rule,
  * and updates `placement` for that move. Returns the node, or NODE_NONE.

@@ -364,6 +364,7 @@ FIELD(service, TEXT, group)
 FIELD(service, FLAG, shares_group)
 FIELD(service, TEXT, resource)
 FIELD(service, TEXT, unit)
+FIELD(service, JSON, units)
 FIELD(service, JSON, monitors)
 FIELD(service, JSON, volumes)
 END

@@ -45,6 +45,8 @@ static void add_resources(const struct config *config, const struct config_servi
 			r->type->describe(config, r, address);
 			append_text(service->addresses, address);
 		}
+		if (from->resource != UINT16_MAX && config_service_has_unit(config, from, i))
+			append_text(service->units, r->type->get_unit(r));
 		add_data(config, i, service);
 	}
 	if (from->resource != UINT16_MAX) {
@@ -111,6 +113,7 @@ json_t *status_services_to_json(const struct request_context *req)
 			.group = config->groups[from.group].name,
 			.shares_group = from.shares_group,
 			.last_interruption = find_last_interruption(req, &from),
+			.units = json_array(),
 			.addresses = json_array(),
 			.data = json_array(),
 			.volumes = json_array(),

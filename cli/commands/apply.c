@@ -274,7 +274,10 @@ static bool has_problem(const json_t *problems, const json_t *problem)
 	return false;
 }
 
-/* Keeps only the warnings that the edit causes. An edit may well revert the previous one. */
+/*
+ * Keeps only the warnings that the edit causes, including that of an overwritten file (C9). An edit
+ * may well revert the previous one.
+ */
 static void drop_old_warnings(const struct cli *cli, struct apply_job *job)
 {
 	static struct transaction old;
@@ -293,11 +296,21 @@ static void drop_old_warnings(const struct cli *cli, struct apply_job *job)
 		const json_t *problem = json_array_get(problems, i);
 
 		if (field_get_bool(problem, "warning") &&
+		    !strstr(field_get_string(problem, "text"), CONFIG_WARNING_MANUAL_EDITS) &&
 		    (has_problem(old.problems, problem) ||
 		     strstr(field_get_string(problem, "text"), CONFIG_WARNING_REVERTS)))
 			(void)json_array_remove(problems, i);
 	}
 	config_txn_cleanup(&old);
+}
+
+/* A node that was away during a change can fetch it only from a node that has it (C2). */
+static bool has_missed_a_change(const struct transaction *t)
+{
+	for (const struct txn_participant *node = t->nodes; node < t->nodes + t->n; node++)
+		if (node->self)
+			return field_get_bool(node->state, "outdated");
+	return false;
 }
 
 /* Returns CLI_OK unless the edit must not be applied. */
@@ -307,6 +320,12 @@ static enum cli_exit check_edit(struct cli *cli, const struct apply_job *job)
 		return cli_report_error(cli, CLI_FAILED, "Conflict",
 					"nothing was changed, because another command has changed "
 					"the configuration meanwhile. Repeat this command");
+	if (has_missed_a_change(&job->t) && !job->edit->force)
+		return cli_report_error(
+			cli, CLI_FAILED, "Conflict",
+			"nothing was changed, because that would discard the missed "
+			"change. Wait until a node that has it is back, or add "
+			"--force");
 	for (size_t i = 0; i < json_array_size(job->t.problems); i++)
 		if (!job->edit->force && !job->edit->is_confirmed &&
 		    strstr(field_get_string(json_array_get(job->t.problems, i), "text"),
@@ -337,6 +356,19 @@ static enum cli_exit report_success(const struct cli *cli, const char *message)
 	return CLI_OK;
 }
 
+/* The hash of a configuration covers its values, and not its comments. */
+static enum cli_exit report_no_change(const struct cli *cli, const struct transaction *t)
+{
+	struct cli quiet = cli_copy_quiet(cli);
+	_cleanup_free_ char *active = config_fetch_text(&quiet);
+
+	if (active && !conftext_admin_parts_equal(active, t->text))
+		fputs("No value differs, so this text was not installed. Comments and layout reach "
+		      "the nodes only together with a changed value.\n",
+		      cli->err);
+	return report_success(cli, "nothing to change: all nodes use this configuration already\n");
+}
+
 static enum cli_exit run_apply_transaction(struct cli *cli, struct apply_job *job)
 {
 	struct transaction *t = &job->t;
@@ -349,13 +381,16 @@ static enum cli_exit run_apply_transaction(struct cli *cli, struct apply_job *jo
 	print_validation_problems(cli, t, job->file);
 	if (r < 0)
 		return report_apply_failure(cli, t, r, job->file);
+	if (has_missed_a_change(t))
+		fputs("warning: this node has missed a change of the configuration. A new one "
+		      "replaces that change on all nodes.\n",
+		      cli->err);
 	code = job->edit ? check_edit(cli, job) : CLI_OK;
 	if (code != CLI_OK)
 		return code;
 	job->differences = diff_against_active_config(cli, t);
 	if (config_txn_is_noop(t))
-		return report_success(
-			cli, "nothing to change: all nodes use this configuration already\n");
+		return report_no_change(cli, t);
 	print_apply_plan(cli, t, job->differences, job->edit ? job->edit->effects : NULL);
 	if (dry_run)
 		return CLI_OK;
@@ -367,8 +402,12 @@ static enum cli_exit run_apply_transaction(struct cli *cli, struct apply_job *jo
 		return code;
 	install_interrupt_handler(t);
 	r = config_txn_commit(t);
-	return r < 0 ? report_apply_failure(cli, t, r, job->file)
-		     : report_success(cli, "applied on all nodes\n");
+	if (r < 0)
+		return report_apply_failure(cli, t, r, job->file);
+	for (size_t i = 0; i < t->n; i++)
+		if (!t->nodes[i].client)
+			return report_success(cli, "applied on all nodes that are reachable\n");
+	return report_success(cli, "applied on all nodes\n");
 }
 
 /* `job` must be static, because the signal handler refers to it. */

@@ -108,6 +108,14 @@ static enum cli_exit apply_draft(struct cli *cli, const struct cli_args *args, c
 	return cli_run_function_in_child(cli, apply->run, &forwarded, true);
 }
 
+static bool is_active_text(const struct cli *cli, const char *text)
+{
+	struct cli quiet = cli_copy_quiet(cli);
+	_cleanup_free_ char *active = config_fetch_text(&quiet);
+
+	return active && strcmp(active, text) == 0;
+}
+
 enum cli_exit cli_config_edit(struct cli *cli, const struct cli_args *args)
 {
 	_cleanup_free_ char *original = NULL;
@@ -135,7 +143,8 @@ enum cli_exit cli_config_edit(struct cli *cli, const struct cli_args *args)
 		code = apply_draft(cli, args, path);
 	} while (code != CLI_OK && cli->interactive && !cli->json &&
 		 confirm_prompt(&nonfatal, "", "Edit the configuration again") == CLI_OK);
-	if (code == CLI_OK)
+	/* A draft that differs only in its comments has not been installed. */
+	if (code == CLI_OK && !is_active_text(cli, original))
 		remove_draft(path);
 	else
 		text_printf(cli->err, "Your version is in %s\n", path);

@@ -150,10 +150,31 @@ static void try_address(const struct setting_change *change, const json_t *entry
 			      to);
 }
 
+/* The start of a duplicate address would fail, and take its group down on every node. */
+static void check_address_is_free(const struct setting_change *change, const json_t *entry)
+{
+	struct cli owner = cli_copy_quiet(change->cli);
+	const json_t *reply;
+
+	owner.host = find_owner(change->status, field_get_string(entry, "group"));
+	if (!owner.host)
+		return;
+	reply = call_agent(
+		&owner, "UnitStep",
+		json_pack("{s:s, s:s, s:O}", "unit", "", "step", "query-address", "input", entry),
+		CALL_TIMEOUT_US);
+	if (field_get_bool(field_get_object(reply, "output"), "in_use"))
+		cli_fail_exit(change->cli, CLI_FAILED, "CheckFailed",
+			      "nothing was changed, because another machine uses the address %s",
+			      field_get_string(entry, "address"));
+}
+
 static void run_trials(const struct setting_change *change)
 {
 	const json_t *entry;
 
+	field_each (entry, change->edit, "new_addresses")
+		check_address_is_free(change, entry);
 	field_each (entry, change->edit, "checks")
 		try_check(change, entry);
 	field_each (entry, change->edit, "addresses")
@@ -227,6 +248,16 @@ static void describe_side_effects(struct setting_change *change)
 	field_each (entry, change->edit, "dropped_replicas")
 		add_effect(change, "database %s will no longer have a replica on %s",
 			   field_get_string(entry, "database"), field_get_string(entry, "node"));
+}
+
+/* A new list of nodes, or of bans, replaces the old one. */
+static void describe_ended_bans(struct setting_change *change)
+{
+	const json_t *entry;
+
+	field_each (entry, change->edit, "ended_bans")
+		add_effect(change, "group %s will no longer be banned from %s",
+			   field_get_string(entry, "group"), field_get_string(entry, "node"));
 }
 
 /* Some keys, such as failback, make the cluster move a group by itself. */
@@ -384,12 +415,23 @@ static void print_problems(const struct cli *cli, const json_t *status, const ch
 			text_printf(cli->err, "  %s\n", field_get_string(problem, "message"));
 }
 
-/* Returns whether the change has restarted a group that is now down. */
-static bool has_stopped_a_group(const json_t *status, const json_t *result, const char *name)
+/* Returns whether the change has started resources of a group that is now down. */
+static bool has_stopped_a_group(const struct setting_change *change, const json_t *status,
+				const char *name)
 {
-	return string_array_contains(field_get_array(result, "affected"), name) &&
+	return string_array_contains(field_get_array(change->edit, "touched"), name) &&
 	       field_equals(field_find_by_name(status, "groups", name), "target_state", "online") &&
 	       !find_owner(status, name);
+}
+
+/* Returns NULL for the first node of the group, because naming a node ends failback (G9). */
+static const char *find_node_to_return_to(const struct setting_change *change, const char *name)
+{
+	const json_t *group = field_find_by_name(change->status, "groups", name);
+	const char *first = json_string_value(json_array_get(field_get_array(group, "nodes"), 0));
+
+	return field_equals(group, "current", first ?: "") ? NULL
+							   : find_owner(change->status, name);
 }
 
 /* Restores the old text, under which the group ran, and exits. */
@@ -411,22 +453,22 @@ static _Noreturn void undo_change(const struct setting_change *change, const jso
 		cli_fail_exit(cli, CLI_FAILED, "NotUndone",
 			      "the change could not be undone. Check: holdfast status");
 	/* The start clears the failures that the change has caused. */
-	if (!run_group_command(cli, "start", group, NULL))
+	if (!run_group_command(cli, "start", group, find_node_to_return_to(change, group)) &&
+	    !run_group_command(cli, "start", group, NULL))
 		cli_fail_exit(cli, CLI_FAILED, "NotStarted",
 			      "the change was undone, but group %s does not run", group);
 	cli_fail_exit(cli, CLI_FAILED, "Undone",
 		      "the change was undone, because group %s did not run with it", group);
 }
 
-static void undo_if_harmful(const struct setting_change *change, const json_t *status,
-			    const json_t *result)
+static void undo_if_harmful(const struct setting_change *change, const json_t *status)
 {
 	const json_t *group;
 
 	field_each (group, change->status, "groups") {
 		const char *name = field_get_string(group, "name");
 
-		if (find_owner(change->status, name) && has_stopped_a_group(status, result, name))
+		if (find_owner(change->status, name) && has_stopped_a_group(change, status, name))
 			undo_change(change, status, name);
 	}
 }
@@ -454,7 +496,7 @@ static bool finish_change(const struct setting_change *change, json_t *result)
 	bool ok = true;
 
 	if (!cli_has_option(change->args, "force"))
-		undo_if_harmful(change, status, result);
+		undo_if_harmful(change, status);
 	field_each (move, change->moves, "moves") {
 		const char *group = field_get_string(move, "group");
 		const char *to = field_get_string(move, "to"), *now = find_owner(status, group);
@@ -513,6 +555,8 @@ static enum cli_exit change_keys(struct cli *cli, const struct cli_args *args, b
 	if (!cli_has_option(args, "force") && !cli_has_option(args, "dry-run"))
 		run_trials(&change);
 	describe_side_effects(&change);
+	if (!unset)
+		describe_ended_bans(&change);
 	plan_moves(&change);
 	code = config_apply_edit(
 		cli, args,

@@ -10,6 +10,7 @@
 #include "include/resource_type.h"
 #include "include/status.h"
 
+#include <arpa/inet.h>
 #include <err.h>
 #include <string.h>
 #include <sysexits.h>
@@ -137,10 +138,67 @@ static void add_changed_address(const struct config *from, const struct config *
 							      "to", after));
 }
 
+/* Lists {group, address, interface} for the floating IPs whose start would fail on a duplicate. */
+static json_t *list_new_addresses(const struct config *from, const struct config *to)
+{
+	json_t *addresses = json_array();
+	char text[INET6_ADDRSTRLEN];
+
+	for (uint16_t r = 0; r < to->n_resources; r++) {
+		const struct net_fip_config *fip = to->resources[r].fip;
+
+		if (!fip || fip->routed || !fip->check_ms || config_has_address(from, fip))
+			continue;
+		(void)json_array_append_new(
+			addresses,
+			json_pack("{s:s, s:s, s:s}", "group",
+				  to->groups[to->resources[r].group].name, "address",
+				  inet_ntop(fip->family, &fip->address, text, sizeof text),
+				  "interface", fip->interface));
+	}
+	return addresses;
+}
+
+/* Lists {group, node} for each node that a group's list has gained. */
+static json_t *list_ended_bans(const struct config *from, const struct config *to)
+{
+	json_t *bans = json_array();
+
+	for (uint16_t g = 0; g < to->n_groups; g++) {
+		const struct group_config *old = &from->groups[g], *next = &to->groups[g];
+
+		for (uint8_t i = 0; i < next->n_nodes; i++)
+			if (!memchr(old->nodes, next->nodes[i], old->n_nodes))
+				(void)json_array_append_new(
+					bans, json_pack("{s:s, s:s}", "group", next->name, "node",
+							to->nodes[next->nodes[i]].name));
+	}
+	return bans;
+}
+
+/* Lists the groups that the change restarts, or in which it starts a resource. */
+static json_t *list_touched_groups(const struct config *from, const struct config *to)
+{
+	uint8_t touched[GROUPS_MAX / 8];
+	json_t *names = json_array();
+
+	config_find_affected_groups(from, to, touched);
+	for (uint16_t r = 0; r < to->n_resources; r++) {
+		uint16_t g = to->resources[r].group;
+
+		if (config_find_resource(from, to->resources[r].name) < 0)
+			touched[g / 8] |= (uint8_t)(1U << g % 8);
+	}
+	for (uint16_t g = 0; g < to->n_groups; g++)
+		if (has_group(touched, g))
+			(void)json_array_append_new(names, json_string(to->groups[g].name));
+	return names;
+}
+
 /*
  * "assignments" has {key, value}, where a null value removes the key. Replies with the new "text",
- * the "followers" that it interrupts, the "dropped_replicas", and the "checks" and "addresses" that
- * the command must try.
+ * the "touched" groups and the "followers" that it interrupts, the "dropped_replicas" and
+ * "ended_bans", and the "checks", "addresses" and "new_addresses" that the command must try.
  */
 static json_t *edit_keys(const json_t *input, const struct config *active)
 {
@@ -162,10 +220,12 @@ static json_t *edit_keys(const json_t *input, const struct config *active)
 	addresses = json_array();
 	for (uint16_t r = 0; r < active->n_resources; r++)
 		add_changed_address(active, next, &active->resources[r], addresses);
-	reply = json_pack("{s:s, s:o, s:o, s:o, s:o}", "text", text, "dropped_replicas",
-			  list_dropped_replicas(active, next), "followers",
-			  list_followers(active, next), "checks", list_changed_checks(active, next),
-			  "addresses", addresses);
+	reply = json_pack(
+		"{s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o}", "text", text, "touched",
+		list_touched_groups(active, next), "ended_bans", list_ended_bans(active, next),
+		"new_addresses", list_new_addresses(active, next), "dropped_replicas",
+		list_dropped_replicas(active, next), "followers", list_followers(active, next),
+		"checks", list_changed_checks(active, next), "addresses", addresses);
 	config_free(next);
 	return reply;
 }
@@ -219,10 +279,8 @@ static bool has_new_preference(const struct move_plan *plan, uint16_t group)
 static void plan_move(struct move_plan *plan, uint16_t group)
 {
 	const struct config *config = plan->next;
-	struct config_violation now = config_find_violation(config, plan->after, group),
-				old = config_find_violation(plan->active, plan->before, group);
 	bool is_violated =
-		now.kind != VIOLATION_NONE && (now.kind != old.kind || now.other != old.other);
+		config_adds_violation(plan->active, plan->before, config, plan->after, group);
 	uint8_t origin[GROUPS_MAX], node;
 	json_t *along;
 

@@ -208,3 +208,16 @@ struct event_names config_event_names(const struct config *config)
 		.userdata = (void *)(uintptr_t)config,
 	};
 }
+
+bool config_has_address(const struct config *config, const struct net_fip_config *fip)
+{
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct net_fip_config *other = config->resources[i].fip;
+
+		if (other && other->family == fip->family &&
+		    memcmp(&other->address.v6, &fip->address.v6, fip->family == AF_INET ? 4 : 16) ==
+			    0)
+			return true;
+	}
+	return false;
+}

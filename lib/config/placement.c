@@ -21,6 +21,8 @@ static enum violation_kind judge_pair(const struct config *config,
 {
 	enum violation_kind kind = VIOLATION_NONE;
 
+	if (other == group || placement[group] == NODE_NONE || placement[other] == NODE_NONE)
+		return VIOLATION_NONE;
 	if (placement[group] != placement[other])
 		return follows_group(&config->groups[group], other) ? VIOLATION_SEPARATED
 								    : VIOLATION_NONE;
@@ -46,15 +48,24 @@ struct config_violation config_find_violation(const struct config *config,
 	if (!node_mask_has(group_node_mask(&config->groups[group]), placement[group]))
 		return (struct config_violation){VIOLATION_BANNED, UINT16_MAX};
 	for (uint16_t other = 0; other < config->n_groups; other++) {
-		enum violation_kind kind;
+		enum violation_kind kind = judge_pair(config, placement, group, other);
 
-		if (other == group || placement[other] == NODE_NONE)
-			continue;
-		kind = judge_pair(config, placement, group, other);
 		if (kind > worst.kind)
 			worst = (struct config_violation){kind, other};
 	}
 	return worst;
+}
+
+bool config_adds_violation(const struct config *from, const uint8_t before[GROUPS_MAX],
+			   const struct config *to, const uint8_t after[GROUPS_MAX], uint16_t group)
+{
+	if (config_find_violation(to, after, group).kind == VIOLATION_BANNED &&
+	    config_find_violation(from, before, group).kind != VIOLATION_BANNED)
+		return true;
+	for (uint16_t other = 0; other < to->n_groups; other++)
+		if (judge_pair(to, after, group, other) > judge_pair(from, before, group, other))
+			return true;
+	return false;
 }
 
 /* Marks the groups that a move of `group` takes along (G21). */
@@ -73,6 +84,17 @@ static void find_colocation_set(const struct config *config, uint16_t group, boo
 			queue[n++] = g;
 		}
 	}
+}
+
+bool config_rules_contradict(const struct config *config, uint16_t a, uint16_t b)
+{
+	const uint8_t on_one_node[GROUPS_MAX] = {};
+	bool set[GROUPS_MAX];
+
+	if (judge_pair(config, on_one_node, a, b) == VIOLATION_NONE)
+		return false;
+	find_colocation_set(config, a, set);
+	return set[b];
 }
 
 /* Moves the set to `node`, unless a group would then violate a rule beyond `tolerated`. */

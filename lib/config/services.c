@@ -95,18 +95,13 @@ bool config_next_service(const struct config *config, size_t *cursor, struct con
 	return false;
 }
 
-static bool has_main_unit(const struct config *config, const struct config_service *service,
-			  const char *name)
+bool config_resource_runs_unit(const struct resource_config *r, const char *name)
 {
-	const struct resource_config *r;
-	const char *unit;
+	const char *unit = r->type->get_unit ? r->type->get_unit(r) : NULL;
 	size_t n = strlen(name);
 
-	if (service->resource == UINT16_MAX)
-		return false;
-	r = &config->resources[service->resource];
-	unit = r->type->get_unit(r);
-	return strncmp(unit, name, n) == 0 && (!unit[n] || strcmp(unit + n, ".service") == 0);
+	return unit && strncmp(unit, name, n) == 0 &&
+	       (!unit[n] || strcmp(unit + n, ".service") == 0);
 }
 
 bool config_find_service(const struct config *config, const char *name, struct config_service *ret)
@@ -115,13 +110,14 @@ bool config_find_service(const struct config *config, const char *name, struct c
 		if (strcmp(ret->name, name) == 0)
 			return true;
 	for (size_t cursor = 0; config_next_service(config, &cursor, ret);)
-		if (has_main_unit(config, ret, name))
+		if (ret->resource != UINT16_MAX &&
+		    config_resource_runs_unit(&config->resources[ret->resource], name))
 			return true;
 	return false;
 }
 
-static bool is_unit_of_service(const struct config *config, const struct config_service *service,
-			       uint16_t resource)
+bool config_service_has_unit(const struct config *config, const struct config_service *service,
+			     uint16_t resource)
 {
 	return resource == service->resource ||
 	       is_further_unit_of(&config->resources[resource],
@@ -141,7 +137,7 @@ bool config_service_has_resource(const struct config *config, const struct confi
 	for (uint16_t i = config->n_resources; i-- > resource;) {
 		const struct resource_config *r = &config->resources[i];
 
-		is_needed[i] |= is_unit_of_service(config, service, i);
+		is_needed[i] |= config_service_has_unit(config, service, i);
 		for (uint8_t k = 0; is_needed[i] && k < r->n_deps; k++)
 			is_needed[r->deps[k]] = true;
 	}
@@ -161,7 +157,8 @@ bool config_service_has_monitor(const struct config *config, const struct config
 	/* The check of a clone has the group as its target. */
 	if (stem == strlen(service->name) && strncmp(m->name, service->name, stem) == 0)
 		return true;
-	return m->recovery == RECOVER_RESOURCE && is_unit_of_service(config, service, m->target);
+	return m->recovery == RECOVER_RESOURCE &&
+	       config_service_has_unit(config, service, m->target);
 }
 
 const char *config_name_protection(const struct config *config,

@@ -89,6 +89,18 @@ static bool includes_object(const struct config *config, const struct settings_o
 	       config_get_monitor_group(config, monitor) == outer->service.group;
 }
 
+static bool find_further_unit(const struct config *config, const char *name,
+			      struct settings_object *ret)
+{
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		if (!config_resource_runs_unit(&config->resources[i], name))
+			continue;
+		*ret = (struct settings_object){.target = {CONFIG_RESOURCE, &config->resources[i]}};
+		return true;
+	}
+	return false;
+}
+
 static int find_object(const struct config *config, const char *name, struct settings_object *ret,
 		       struct config_settings_error *error)
 {
@@ -122,7 +134,7 @@ static int find_object(const struct config *config, const char *name, struct set
 			*ret = other;
 		found = true;
 	}
-	if (found)
+	if (found || find_further_unit(config, name, ret))
 		return 0;
 	suggest_object(config, &nearest);
 	return settings_set_error(
@@ -209,12 +221,34 @@ static const struct settings_shortcut *find_shortcut(const struct settings_objec
 	return NULL;
 }
 
+static bool is_key_of_missing_check(const struct settings_edit *edit,
+				    const struct target_list *targets, const char *name)
+{
+	for (size_t i = 0; i < targets->n; i++)
+		if (targets->items[i].section == CONFIG_MONITOR)
+			return false;
+	for (const struct config_key *key = config_section_keys[CONFIG_MONITOR]; key->name; key++)
+		if (strcmp(key->name, name) == 0)
+			return edit->object.is_service;
+	return false;
+}
+
 static int refuse_unknown_key(struct settings_edit *edit, const struct target_list *targets,
 			      const char *object, const char *name)
 {
 	struct nearest_name nearest = {.typed = name};
 	char hint[sizeof nearest.name + 32] = "";
 
+	if (*name && strchr("+-", name[strlen(name) - 1]))
+		return settings_set_error(edit->error, "NoSuchKey",
+					  "a key cannot be changed with '%c='. To add or remove a "
+					  "value, give the whole list, with commas",
+					  name[strlen(name) - 1]);
+	if (is_key_of_missing_check(edit, targets, name))
+		return settings_set_error(edit->error, "NoSuchKey",
+					  "%s has no health check, and therefore no key '%s'. Add "
+					  "one with check=URL or check=tcp:PORT",
+					  object, name);
 	for (size_t i = 0; edit->object.is_service && settings_shortcuts[i]; i++)
 		nearest_name_offer(&nearest, settings_shortcuts[i]->name);
 	for (const struct settings_target *t = targets->items; t < targets->items + targets->n; t++)
@@ -358,6 +392,24 @@ static int run_pass(struct settings_edit *edit, const char *object, enum edit_pa
 	return r;
 }
 
+/* A contradiction that the file had before does not prevent other changes. */
+static int check_rules(struct settings_edit *edit, const struct config *before)
+{
+	const struct config *config = edit->config;
+
+	for (uint16_t a = 0; a < config->n_groups; a++)
+		for (uint16_t b = a + 1U; b < config->n_groups; b++)
+			if (config_rules_contradict(config, a, b) &&
+			    !config_rules_contradict(before, a, b))
+				return settings_refuse(
+					edit,
+					"groups %s and %s would have to run both together and "
+					"apart. First end the older rule: holdfast unset SERVICE "
+					"together, or holdfast unset SERVICE apart",
+					config->groups[a].name, config->groups[b].name);
+	return 0;
+}
+
 static int check_assignments(struct settings_edit *edit,
 			     const struct config_assignment *assignments, size_t n)
 {
@@ -382,9 +434,13 @@ int config_settings_edit(const char *text, const struct config_settings_change *
 {
 	const char *object = change->object;
 	struct settings_edit edit = {.text = strdup(text), .error = error};
+	struct config *before;
 	int r = edit.text ? check_assignments(&edit, change->assignments, change->n)
 			  : settings_refuse(&edit, "out of memory");
 
+	if (r >= 0)
+		r = reload(&edit, object, false);
+	before = TAKE_PTR(edit.config);
 	if (r >= 0)
 		r = reload(&edit, object, false);
 	for (enum edit_pass pass = 0; r >= 0 && pass < PASS_COUNT_; pass++)
@@ -392,8 +448,11 @@ int config_settings_edit(const char *text, const struct config_settings_change *
 	if (r >= 0)
 		r = reload(&edit, object, true);
 	if (r >= 0)
+		r = check_rules(&edit, before);
+	if (r >= 0)
 		*ret = TAKE_PTR(edit.text);
 	free(edit.text);
+	config_free(before);
 	config_free(edit.config);
 	return r;
 }

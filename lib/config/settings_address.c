@@ -148,8 +148,60 @@ static int change_address(struct settings_edit *edit, const struct resource_conf
 	return r < 0 || is_same ? r : redirect_monitors(edit, old, address);
 }
 
-/* `gone` has the names of all resources that are removed. */
-static int drop_dependencies(struct settings_edit *edit, const struct settings_list *gone)
+static bool is_referenced(const struct config *config, uint16_t resource)
+{
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		for (uint8_t k = 0; k < config->resources[i].n_deps; k++)
+			if (config->resources[i].deps[k] == resource)
+				return true;
+	for (uint16_t i = 0; i < config->n_monitors; i++) {
+		const struct monitor_config *m = &config->monitors[i];
+
+		if (m->resource == resource ||
+		    (m->recovery == RECOVER_RESOURCE && m->target == resource))
+			return true;
+	}
+	return false;
+}
+
+/* `number` is that of the previous new address, or 0. */
+static const char *choose_name(const struct settings_edit *edit, unsigned int *number,
+			       char ret[NAME_SIZE])
+{
+	char suffix[16] = "";
+
+	do {
+		if (++*number > 1)
+			(void)snprintf(suffix, sizeof suffix, "%u", *number);
+		(void)snprintf(ret, NAME_SIZE, "%.24s" SERVICE_ADDRESS_SUFFIX "%.4s",
+			       settings_get_name(edit->object.target), suffix);
+	} while (config_find_resource(edit->config, ret) >= 0);
+	return ret;
+}
+
+/*
+ * A changed resource restarts its group, but a removed and an added address do not. A further
+ * address that is replaced therefore gets a new name.
+ */
+static int rename_if_further(struct settings_edit *edit, uint16_t index, const char *address,
+			     unsigned int *number)
+{
+	const struct resource_config *resource = &edit->config->resources[index];
+	char name[NAME_SIZE];
+
+	if (is_same_host(resource->fip, address, strcspn(address, "/")) ||
+	    is_referenced(edit->config, index))
+		return 0;
+	return settings_write(edit, (struct settings_target){CONFIG_RESOURCE, resource}, "name",
+			      choose_name(edit, number, name));
+}
+
+/*
+ * `gone` has the names of all resources that are removed. What has waited for one of them waits for
+ * `heir` instead, unless that is NULL, because it may bind to that address.
+ */
+static int move_dependencies(struct settings_edit *edit, const struct settings_list *gone,
+			     const char *heir)
 {
 	const struct config *config = edit->config;
 	int r = 0;
@@ -161,10 +213,12 @@ static int drop_dependencies(struct settings_edit *edit, const struct settings_l
 		for (uint8_t k = 0; k < resource->n_deps; k++)
 			if (!settings_list_has(gone, config->resources[resource->deps[k]].name))
 				settings_list_add(&kept, config->resources[resource->deps[k]].name);
-		if (kept.n < resource->n_deps && !settings_list_has(gone, resource->name))
-			r = settings_list_write(edit,
-						(struct settings_target){CONFIG_RESOURCE, resource},
-						"depends", &kept);
+		if (kept.n == resource->n_deps || settings_list_has(gone, resource->name))
+			continue;
+		if (heir)
+			settings_list_add(&kept, heir);
+		r = settings_list_write(edit, (struct settings_target){CONFIG_RESOURCE, resource},
+					"depends", &kept);
 	}
 	return r;
 }
@@ -182,11 +236,25 @@ static int remove_address(struct settings_edit *edit, const struct resource_conf
 					       "resources", resource->name));
 }
 
+static int add_dependency(struct settings_edit *edit, const struct resource_config *resource,
+			  const char *name)
+{
+	struct settings_list names = {};
+
+	for (uint8_t k = 0; k < resource->n_deps; k++)
+		settings_list_add(&names, edit->config->resources[resource->deps[k]].name);
+	settings_list_add(&names, name);
+	return settings_list_write(edit, (struct settings_target){CONFIG_RESOURCE, resource},
+				   "depends", &names);
+}
+
 /*
- * The units get no dependency on a further address, because that would restart them. The address of
- * a clone depends on it. `number` is that of the previous new address, or 0.
+ * A unit depends on its first address, as after `service add`. It gets no dependency on a further
+ * one, which starts at the same time, because that would restart it. The address of a clone depends
+ * on the clone.
  */
-static int add_address(struct settings_edit *edit, const char *address, unsigned int *number)
+static int add_address(struct settings_edit *edit, const char *address, bool is_first,
+		       unsigned int *number)
 {
 	const struct config_service *service = &edit->object.service;
 	const char *group = settings_get_name(edit->object.target);
@@ -194,14 +262,10 @@ static int add_address(struct settings_edit *edit, const char *address, unsigned
 		service->resource != UINT16_MAX ? &edit->config->resources[service->resource]
 						: NULL;
 	_cleanup_free_ char *entry = NULL;
-	char name[NAME_SIZE], suffix[16] = "";
+	char name[NAME_SIZE];
+	int r;
 
-	do {
-		if (++*number > 1)
-			(void)snprintf(suffix, sizeof suffix, "%u", *number);
-		(void)snprintf(name, sizeof name, "%.24s" SERVICE_ADDRESS_SUFFIX "%.4s", group,
-			       suffix);
-	} while (config_find_resource(edit->config, name) >= 0);
+	(void)choose_name(edit, number, name);
 	if (main_resource && main_resource->everywhere)
 		entry = confwrite_format(
 			"{ type = \"fip\"; name = \"%s\"; address = \"%s\"; depends = \"%s\"; }",
@@ -209,8 +273,11 @@ static int add_address(struct settings_edit *edit, const char *address, unsigned
 	else
 		entry = confwrite_format("{ type = \"fip\"; name = \"%s\"; address = \"%s\"; }",
 					 name, address);
-	return settings_take_text(
+	r = settings_take_text(
 		edit, entry ? config_text_add_entry(edit->text, group, "resources", entry) : NULL);
+	if (r < 0 || !is_first || !main_resource || main_resource->everywhere)
+		return r;
+	return add_dependency(edit, main_resource, name);
 }
 
 /* Gives each resource without an address the first free one, or its own if `must_match`. */
@@ -236,18 +303,26 @@ static int set_addresses(struct settings_edit *edit, const char *value)
 	const char *assigned[RESOURCES_MAX] = {}, *heir;
 	struct settings_list gone = {};
 	unsigned int number = 0;
-	int r = settings_list_parse(edit, value, ", ", &addresses);
+	const struct resource_config *kept = NULL; /* the first one whose address stays */
+	bool has_address = false;
+	int r = settings_list_parse(edit, value && strcmp(value, "none") == 0 ? NULL : value, ", ",
+				    &addresses);
 
 	if (r < 0)
 		return r;
 	heir = addresses.n ? addresses.words[0] : NULL;
 	assign_addresses(edit, &addresses, true, assigned);
+	for (uint16_t i = 0; !kept && i < edit->config->n_resources; i++)
+		kept = assigned[i] ? &edit->config->resources[i] : NULL;
 	assign_addresses(edit, &addresses, false, assigned);
 	for (uint16_t i = 0; r >= 0 && i < edit->config->n_resources; i++) {
 		const struct resource_config *resource = &edit->config->resources[i];
 
 		if (assigned[i]) {
+			has_address = true;
 			r = change_address(edit, resource, assigned[i]);
+			if (r >= 0 && kept)
+				r = rename_if_further(edit, i, assigned[i], &number);
 		} else if (is_address_of(edit->config, &edit->object.service, i)) {
 			settings_list_add(&gone, resource->name);
 			r = remove_address(edit, resource, heir);
@@ -255,13 +330,14 @@ static int set_addresses(struct settings_edit *edit, const char *value)
 	}
 	for (size_t i = 0; r >= 0 && i < addresses.n; i++)
 		if (addresses.words[i])
-			r = add_address(edit, addresses.words[i], &number);
-	return r < 0 ? r : drop_dependencies(edit, &gone);
+			r = add_address(edit, addresses.words[i], !has_address && i == 0, &number);
+	return r < 0 ? r
+		     : move_dependencies(edit, &gone, kept && !kept->n_deps ? kept->name : NULL);
 }
 
 const struct settings_shortcut settings_address_key = {
 	.name = "address",
-	.expects = "floating IPs, such as 10.0.0.100/24",
+	.expects = "floating IPs with commas, such as 10.0.0.100/24",
 	.creates_objects = true,
 	.set = set_addresses,
 	.get = get_addresses};

@@ -2,6 +2,7 @@
 /* The key `check` of a service, which stands for its monitor. */
 #include "lib/config/settings.h"
 
+#include "include/config_mounts.h"
 #include "include/config_values.h"
 #include "include/resource_type.h"
 #include "lib/util/confwrite.h"
@@ -29,6 +30,14 @@ static const char *name_check(const struct config *config, const struct config_s
 	return ret;
 }
 
+static bool checks_further_unit(const struct config *config, const struct config_service *service,
+				const struct monitor_config *m)
+{
+	return m->recovery == RECOVER_RESOURCE && service->resource != UINT16_MAX &&
+	       m->target != service->resource &&
+	       config_service_has_unit(config, service, m->target);
+}
+
 /* Returns how many monitors may be meant. *ret is one of them, or NULL. */
 static unsigned int find_check(const struct config *config, const struct config_service *service,
 			       const struct monitor_config **ret)
@@ -42,7 +51,8 @@ static unsigned int find_check(const struct config *config, const struct config_
 		const struct monitor_config *m = &config->monitors[i];
 
 		if (!config_service_has_monitor(config, service, i) || !asks_the_service(m) ||
-		    strstr(m->name, SERVICE_ALIVE_SUFFIX))
+		    strstr(m->name, SERVICE_ALIVE_SUFFIX) ||
+		    checks_further_unit(config, service, m))
 			continue;
 		*ret = m;
 		n++;
@@ -138,6 +148,15 @@ static int parse_check(struct settings_edit *edit, const char *value,
 	"{ type = \"%s\"; name = \"%s\"; target = \"%s\";\n\t  " \
 	"interval = \"%us\"; timeout = \"%us\"; retries = 2; first_wait = \"90s\";"
 
+static bool has_storage(const struct config *config, uint16_t group)
+{
+	for (uint16_t r = 0; r < config->n_resources; r++)
+		if (config->resources[r].group == group &&
+		    config_get_mount_point(&config->resources[r]))
+			return true;
+	return false;
+}
+
 /* The timers are those of `service add`. A clone's group moves instead of restarting. */
 static int add_monitor(struct settings_edit *edit, const char *name, enum monitor_type type)
 {
@@ -152,9 +171,16 @@ static int add_monitor(struct settings_edit *edit, const char *name, enum monito
 				 has_unit && !is_clone ? resources[service->resource].name
 						       : settings_get_name(edit->object.target),
 				 is_http ? 5U : 15U, is_http ? 4U : 8U);
-
-	return settings_take_text(
+	struct monitor_config added = {.type = type};
+	int r = settings_take_text(
 		edit, entry ? config_text_add_entry(edit->text, NULL, "monitors", entry) : NULL);
+
+	if (r < 0 || !has_unit || is_clone)
+		return r;
+	(void)snprintf(added.name, sizeof added.name, "%s", name);
+	return settings_write(edit, (struct settings_target){CONFIG_MONITOR, &added},
+			      "progress_timeout",
+			      has_storage(edit->config, service->group) ? "10m" : "1m");
 }
 
 /* The keys that all monitors have stay, and so do a URL's `host` and a program's `user`. */

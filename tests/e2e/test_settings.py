@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """`holdfast set`, the names of services, and placement rules as states, with real systemd units."""
+import concurrent.futures
 import json
 
 import pytest
@@ -81,18 +82,64 @@ def test_names_checks_and_addresses(c):
     c.wait_for('client', 'curl -fs -o /dev/null http://10.0.0.120:8080/')
     assert invocation(c, 'app') == started and service(c, 'app')['checks'] == ['tcp:8080']
 
-    # Only the start shows that the client has this address.
+    outages = c.run('n2', 'holdfast explain app --list')
+    c.run('n2', 'holdfast set app address=10.0.0.100,10.0.0.121/24 --yes')
+    c.wait_for('client', 'curl -fs -o /dev/null http://10.0.0.121:8080/')
+    assert invocation(c, 'app') == started and c.run('n2', 'holdfast explain app --list') == outages
+
     c.ip('c', f'addr add {CLIENT}/24 dev eth0')
     before = config_files(c)
-    assert 'was undone' in c.run('n2', f'holdfast set app address={CLIENT}/24 --yes', status=1)
-    assert config_files(c) == before and service(c, 'app')['condition'] == 'online'
+    for addresses in f'{CLIENT}/24', f'10.0.0.100,10.0.0.121,{CLIENT}/24':
+        refusal = c.run('n2', f'holdfast set app address={addresses} --yes', status=1)
+        assert 'another machine' in refusal
+    assert config_files(c) == before and invocation(c, 'app') == started
 
     assert 'warning' not in c.run('n2', 'holdfast unset app interval --yes')
     c.run('n2', 'holdfast set app address=10.0.0.110/24 --yes')
     c.wait_for('client', 'curl -fs -o /dev/null http://10.0.0.110:8080/')
     c.wait_monitor('n1', 'app-check', 'Normal')
     (text,) = config_files(c)
-    assert COMMENT in text and '10.0.0.100' not in text and '10.0.0.120' not in text
+    assert COMMENT in text and '10.0.0.100' not in text and '10.0.0.12' not in text
+
+
+def test_change_that_keeps_a_service_down_is_undone(c):
+    place(c, 'web', 'n2')
+    before = config_files(c)
+    # The trial of the check is the time in which another machine takes the address.
+    script = '#!/bin/sh\ntouch /run/trial\nuntil [ -e /run/go ]; do sleep 0.1; done\n'
+    c.write('n2', '/usr/local/bin/slow', script)
+    c.run('n2', 'chmod 755 /usr/local/bin/slow')
+    command = f'holdfast set app address=10.0.0.100,{CLIENT}/24 check=/usr/local/bin/slow --yes'
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        output = pool.submit(c.run, 'n1', command, status=1)
+        c.wait_for('n2', 'test -e /run/trial')
+        c.ip('c', f'addr add {CLIENT}/24 dev eth0')
+        c.run('n2', 'touch /run/go')
+        assert 'was undone' in output.result()
+    assert config_files(c) == before
+    assert (service(c, 'app')['condition'], service(c, 'app')['node']) == ('online', 'n2')
+
+    assert 'was undone' in c.run('n1', 'holdfast set app unit=typo.service --yes', status=1)
+    assert config_files(c) == before and service(c, 'app')['node'] == 'n2'
+
+
+def test_service_can_be_left_down_after_a_crash(c):
+    c.run('n2', 'holdfast set shop restarts=0 failover=manual --yes')
+    c.run('n1', 'systemctl kill -s KILL shop')
+    c.wait_for('n2', '{ holdfast status shop || true; } | grep "shop is not started"')
+    c.run('n2', 'holdfast group start shop --wait; holdfast set shop failovers=0 --yes')
+    c.run('n1', 'systemctl kill -s KILL shop')
+    c.wait_for('n2', 'holdfast explain shop | grep "^Later: "')
+
+
+def test_edits_by_hand_are_not_lost(c):
+    output = c.run('n1', "EDITOR='sed -i s/network/storage/' holdfast config edit")
+    assert 'was not installed' in output
+    assert 'storage team' in c.run('n1', 'cat ' + output.split('Your version is in ')[1].strip())
+
+    c.run('n2', f'sed -i s/5s/6s/ {CONFIG}')
+    c.wait_for('n2', '{ holdfast status || true; } | grep "changed by hand"')
+    assert 'manual edits' in c.run('n1', 'holdfast set app restarts=3 </dev/null', status=64)
 
 
 def test_concurrent_change_is_not_undone(c):
@@ -115,6 +162,7 @@ def test_rules_hold_or_are_reported(c):
     c.run('n1', 'holdfast set app ban=n1 --yes')
     assert nodes() == ('n2', 'n1') and not misplaced(c)
 
+    assert 'no longer be banned from n1' in c.run('n1', 'holdfast set app nodes=n2,n1 --dry-run')
     assert 'holdfast group move web' in c.run('n1', 'holdfast set app ban=n2 --no-move --yes')
     assert misplaced(c) == {'web': 'degraded'} and nodes() == ('n2', 'n1')
     c.run('n1', 'holdfast set app interval=9s </dev/null')  # An unrelated change moves nothing.
@@ -132,7 +180,8 @@ def test_rules_hold_or_are_reported(c):
 
     assert 'shop will move from n2 to n1' in c.run('n1', 'holdfast set shop together=app --yes')
     assert nodes() == ('n1', 'n1') and not misplaced(c)
-    c.refuses('holdfast service remove app --keep-running --yes', 'holdfast unset shop together')
+    refusal = c.run('n1', 'holdfast service remove app --keep-running --yes', status=1)
+    assert 'holdfast unset shop together' in refusal
     assert 'shop will restart' in c.run('n1', 'holdfast set app address=10.0.0.9/24 --dry-run')
     c.run('n1', 'holdfast node standby n2')
     assert 'will stay on n1' in c.run('n1', 'holdfast set app ban=n1 --yes')

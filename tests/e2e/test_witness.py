@@ -95,6 +95,23 @@ def test_failover_and_remembered_command(use_cluster):
     check_stop_is_remembered(c)
 
 
+def test_missed_change_is_not_discarded(use_cluster):
+    """The witness knows that there was a change, but does not have its text."""
+    c = use_cluster(Pair().up()).wait_healthy()
+
+    def change(node):
+        assert 'that are reachable' in c.cli(node, 'set', 'web', 'comment=first', '--yes').stdout
+        c.wait('the file', lambda: 'first' in c.cli(node, 'config', 'show').stdout)
+
+    take_turns(c, 'n1', change)
+    refused = c.cli('n1', 'set', 'web', 'failback=auto', '--yes', check=False)
+    assert refused.returncode == 1 and 'missed a change' in refused.stderr
+    c.boot('n2')
+    c.wait('the change to reach n1', lambda: 'first' in c.cli('n1', 'config', 'show').stdout)
+    c.wait_healthy()
+    c.cli('n1', 'set', 'web', 'failback=auto', '--yes')
+
+
 def impersonate(c, key):
     """Runs holdfastd in the place and with the address of n2, but with another cluster key."""
     path = Path(c.dir, 'stolen-key')

@@ -160,6 +160,16 @@ TEST(key_of_a_service_finds_its_object)
 	assert_refused("router;interface=eth1", "both wan and lan");
 }
 
+TEST(further_unit_has_its_own_name_and_keeps_its_check)
+{
+	assert_value(edit(original(), "php-fpm;start_timeout=7s"), "nginx-unit2", "start_timeout",
+		     "7s");
+	edit(edit(original(), "nginx-check;target=nginx-unit2"), "nginx;retries=5");
+	memcpy(strstr(edited, "nginx-check"), "other", strlen("other"));
+	assert_value(edit(edited, "nginx;check=tcp:80"), "nginx-check", "target", "nginx-service");
+	assert_value(edited, "other-check", "url", "http://10.0.0.100:8080/ok");
+}
+
 TEST(errors_name_the_nearest_word)
 {
 	assert_refused("ngnix;ban=n1", "Did you mean 'nginx'?");
@@ -173,6 +183,7 @@ TEST(errors_name_the_nearest_word)
 	assert_refused("n1;witness_key=00", "config edit");
 	assert_refused("nginx-check;url", "needs a value");
 	assert_refused("nginx;ban=n1;ban=n2", "given twice");
+	assert_refused("nginx;address+=10.0.0.9", "give the whole list");
 	assert_refused("router;parameters.a b=1", "has no key");
 	assert_refused("nginx;comment=a\nb", "control characters");
 }
@@ -205,8 +216,26 @@ TEST(addresses_are_added_and_removed)
 	edit(edited, "nginx;address=10.0.0.9/24");
 	assert_value(edited, "nginx", "address", "10.0.0.9/24");
 	assert_value(edited, "nginx", "check", "http://10.0.0.9:8080/ok");
+	assert_value(edited, "nginx-service", "depends", "web-ip2");
 	assert_refused("nginx;address", "monitor nginx-check checks 10.0.0.100");
-	assert_value(edit(original(), "nginx;check;address"), "nginx", "address", "");
+	assert_value(edit(original(), "nginx;check;address=none"), "nginx", "address", "");
+	assert_value(edited, "nginx-service", "depends", "");
+	assert_value(edit(edited, "nginx;address=10.0.0.7/24,10.0.0.8/24"), "nginx-service",
+		     "depends", "web-ip");
+}
+
+TEST(replaced_further_address_is_a_new_resource)
+{
+	char both[sizeof edited];
+
+	(void)strcpy(both, edit(original(), "nginx;address=10.0.0.100/24,10.0.0.9/24"));
+	edit(edit(both, "web-ip2;interface=eth1"), "nginx;address=10.0.0.100/24,10.0.0.8/24");
+	assert_null(strstr(edited, "web-ip2"));
+	assert_value(edited, "web-ip3", "address", "10.0.0.8/24");
+	assert_value(edited, "web-ip3", "interface", "eth1");
+	/* The unit depends on the first address, and must restart with it. */
+	assert_value(edit(both, "nginx;address=10.0.0.7/24,10.0.0.9/24"), "web-ip", "address",
+		     "10.0.0.7/24");
 }
 
 TEST(check_changes_its_kind_and_keeps_its_timers)
@@ -221,6 +250,8 @@ TEST(check_changes_its_kind_and_keeps_its_timers)
 	edit(original(), "memcached;interval=20s;check=tcp:11211");
 	assert_value(edited, "memcached-check", "target", "cache");
 	assert_value(edited, "memcached", "interval", "20s");
+	assert_value(edited, "memcached", "progress_timeout", "1m");
+	assert_refused("memcached;interval=20s", "has no health check");
 	assert_value(edit(original(), "postfix;check"), "postfix-alive", "retries", "0");
 	assert_refused("nginx;check=tcp", "check must be");
 }
@@ -264,6 +295,23 @@ TEST(together_and_apart_are_states)
 	assert_value(edit(edited, "postfix;apart"), "router", "apart", "web");
 }
 
+TEST(rules_that_contradict_each_other_are_refused)
+{
+	static const char *const orders[][3] = {
+		{"postfix;together=web", "web;comment", "postfix;apart=web"},
+		{"postfix;together=web", "web;comment", "web;apart=postfix"},
+		{"postfix;apart=web", "web;comment", "web;together=postfix"},
+		{"postfix;together=web", "router;apart=postfix", "router;together=web"},
+	};
+
+	for (size_t i = 0; i < sizeof orders / sizeof *orders; i++) {
+		assert_null(
+			try_edit(edit(edit(original(), orders[i][0]), orders[i][1]), orders[i][2]));
+		assert_non_null(strstr(error.text, "both together and apart"));
+	}
+	edit(edit(original(), "postfix;together=web"), "postfix;together=;apart=web");
+}
+
 /* ---- rules as states ---- */
 
 enum { WEB, POSTFIX, ROUTER };
@@ -292,6 +340,19 @@ TEST(each_rule_is_judged_on_the_placement)
 	assert_int_equal(judge(edit(edited, "apart1;kind=absolute"), WEB, 1, 1),
 			 VIOLATION_EXCLUDED);
 	assert_int_equal(judge(edited, WEB, 1, 2), VIOLATION_NONE);
+}
+
+TEST(only_a_changed_rule_is_newly_violated)
+{
+	const uint8_t placement[GROUPS_MAX] = {0, 0, 0};
+	struct config *one = load_valid_config(edit(original(), "router;apart=postfix"));
+	struct config *both = load_valid_config(edit(original(), "router;apart=postfix,web"));
+
+	assert_false(config_adds_violation(both, placement, one, placement, ROUTER));
+	assert_true(config_adds_violation(one, placement, both, placement, ROUTER));
+	assert_false(config_adds_violation(one, placement, both, placement, POSTFIX));
+	config_free(one);
+	config_free(both);
 }
 
 TEST(correction_takes_colocated_groups_along_and_breaks_no_other_rule)

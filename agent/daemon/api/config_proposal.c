@@ -61,19 +61,6 @@ bool config_proposal_is_agreed(const struct daemon_context *ctx, const struct co
 	       !info.config_replaced;
 }
 
-static bool has_address(const struct config *config, const struct net_fip_config *fip)
-{
-	for (uint16_t i = 0; i < config->n_resources; i++) {
-		const struct net_fip_config *other = config->resources[i].fip;
-
-		if (other && other->family == fip->family &&
-		    memcmp(&other->address.v6, &fip->address.v6, fip->family == AF_INET ? 4 : 16) ==
-			    0)
-			return true;
-	}
-	return false;
-}
-
 /* A missing subnet is no error, because the network may be changed after the configuration. */
 static void check_fip_interface_exists(const struct config_txn *txn, const struct config *config,
 				       uint16_t index, struct config_report *report)
@@ -88,7 +75,7 @@ static void check_fip_interface_exists(const struct config_txn *txn, const struc
 		config_report_error(report, r->line,
 				    "resource \"%s\": there is no interface \"%s\" on this node",
 				    r->name, r->fip->interface);
-	else if (!has_address(txn->ctx->config, r->fip) &&
+	else if (!config_has_address(txn->ctx->config, r->fip) &&
 		 net_fip_locate(txn->net, r->fip, &location) == -ENODEV)
 		config_report_warning(report, r->line,
 				      "resource \"%s\": " CONFIG_WARNING_UNUSABLE_ADDRESS " %s",
@@ -268,10 +255,9 @@ void config_proposal_warn_of_edits(const struct config_txn *txn, const struct co
 				   struct config_report *report)
 {
 	if (txn->edited && txn->file_hash != p->config->hash)
-		config_report_warning(report, 0,
-				      "%s has manual edits on this node that were never applied; "
-				      "they are being overwritten",
-				      txn->path);
+		config_report_warning(
+			report, 0, "%s " CONFIG_WARNING_MANUAL_EDITS "; they are being overwritten",
+			txn->path);
 }
 
 /* ---- replies ---- */

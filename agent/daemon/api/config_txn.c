@@ -955,15 +955,19 @@ void method_config_state(struct varlink_call *call, json_t *, void *userdata)
 	const struct daemon_context *ctx = api->ctx;
 	struct core_cluster_info cluster;
 	struct core_peer_info self;
+	bool is_outdated;
 	char hash[17];
 
 	core_get_cluster_info(ctx->core, clock_boottime(), &cluster);
 	core_get_peer_info(ctx->core, ctx->self, clock_boottime(), &self);
+	is_outdated = cluster.desired.config_hash &&
+		      cluster.desired.config_hash != ctx->config->hash &&
+		      cluster.desired.config_generation > api->config_txn->generation_max;
 	(void)snprintf(hash, sizeof hash, "%016" PRIx64, ctx->config->hash);
-	api_reply_or_oom(call, json_pack("{s:s, s:I, s:o, s:b}", "hash", hash, "generation",
+	api_reply_or_oom(call, json_pack("{s:s, s:I, s:o, s:b, s:b}", "hash", hash, "generation",
 					 (json_int_t)cluster.desired.config_generation, "problem",
 					 status_string_to_json(api->config_txn->problem), "stopped",
-					 self.phase == NODE_MODE_STOPPED));
+					 self.phase == NODE_MODE_STOPPED, "outdated", is_outdated));
 }
 
 void method_config_forget(struct varlink_call *call, json_t *, void *userdata)

@@ -142,6 +142,16 @@ FIELD(journal_excerpt, TEXT, result) /* systemd's, of the last start */
 FIELD(journal_excerpt, STRINGS, lines)
 END
 
+/* "query-address" */
+MESSAGE(address_query)
+FIELD(address_query, TEXT, address)   /* without a prefix length */
+FIELD(address_query, TEXT, interface) /* or "" for the one with the subnet */
+END
+
+MESSAGE(address_answer)
+FIELD(address_answer, FLAG, in_use) /* Another machine has answered. */
+END
+
 /* "find-check" */
 MESSAGE(check_request)
 FIELD(check_request, TEXT, address) /* the floating IP, without a prefix length */

@@ -1242,6 +1242,20 @@ static void refuse_if_followed(const struct config *config, uint16_t leader)
 	}
 }
 
+static void refuse_if_further_unit(const struct service *s, const struct resource_config *unit)
+{
+	uint16_t index = (uint16_t)(unit - s->config->resources);
+	struct config_service owner;
+
+	for (size_t cursor = 0; config_next_service(s->config, &cursor, &owner);)
+		if (owner.resource != UINT16_MAX && owner.resource != index &&
+		    config_service_has_unit(s->config, &owner, index))
+			refuse("NotChanged",
+			       "%s is part of the service %s. Remove that service, and add it "
+			       "again without this unit",
+			       s->in.unit, owner.name);
+}
+
 static struct plan plan_removal(struct service *s)
 {
 	const struct config *config = s->config;
@@ -1256,8 +1270,8 @@ static struct plan plan_removal(struct service *s)
 
 	if (!unit)
 		refuse("NoSuchService",
-		       "%s is not a resource of the cluster. To list the resources: "
-		       "holdfast resource list",
+		       "%s is not a resource of the cluster. To list the services: "
+		       "holdfast service list",
 		       s->in.unit);
 	group = config->groups[unit->group].name;
 	/* A service that keeps running needs the addresses and disks that it has used. */
@@ -1284,9 +1298,11 @@ static struct plan plan_removal(struct service *s)
 		replace_group_key(&text, group, "restarts", "");
 	}
 	next = parse_edited_text(s, text);
-	if (!next)
+	if (!next) {
+		refuse_if_further_unit(s, unit);
 		refuse("NotChanged", "cannot remove %s: %s. Use holdfast config edit", s->in.unit,
 		       s->errmsg);
+	}
 	(void)config_free(next);
 	plan = (struct plan){.text = message_keep_text(text),
 			     .group = group,

@@ -4,8 +4,10 @@
 #include "cli/service/node/migrate.h"
 #include "cli/service/node/standby.h"
 #include "cli/service/node/start.h"
+#include "include/net.h"
 #include "lib/proc/cgroup.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <string.h>
 
@@ -256,6 +258,23 @@ static json_t *describe_timer(const struct step_call *call)
 	return json_pack("{s:I}", "stamp_us", (json_int_t)timer_read_stamp_us(call->unit));
 }
 
+static json_t *query_address(const struct step_call *call)
+{
+	const struct address_query query = message_decode(address_query, call->input);
+	struct net_fip_config fip = {.family = strchr(query.address, ':') ? AF_INET6 : AF_INET};
+	struct net_fip_location location;
+	struct net *net = NULL;
+	bool in_use;
+
+	if (inet_pton(fip.family, query.address, &fip.address) != 1)
+		return NULL;
+	(void)snprintf(fip.interface, sizeof fip.interface, "%s", query.interface);
+	in_use = net_new(&net) >= 0 && net_fip_locate(net, &fip, &location) >= 0 &&
+		 net_query_neighbour(location.interface, fip.family, &fip.address) > 0;
+	(void)net_free(net);
+	return message_json(address_answer, .in_use = in_use);
+}
+
 /* Returns NULL if the step or its input is invalid. */
 static json_t *run_step(const struct step_call *call, const json_t *parameters)
 {
@@ -274,6 +293,7 @@ static json_t *run_step(const struct step_call *call, const json_t *parameters)
 		{"journal", read_journal},
 		{"settle", settle_unit},
 		{"describe-timer", describe_timer},
+		{"query-address", query_address},
 		{"start", change_unit},
 		{"stop", change_unit},
 		{"enable", change_unit},
