@@ -160,7 +160,10 @@ check-vm-all: deb rpm ## check-vm with all faults and two Debian releases; setup
 	$(call pytest_vm,package failover setup sites postgres ansible) -k "not (lost_site or lost_link or test_change or rolling_reboot)"
 check-replicate: deb ## stock MariaDB and Samba on real DRBD, with outages and with damaged, hung and dead disks (root, 40 min)
 	$(needs) check
-	$(call pytest_vm,volume volume_life continuity)
+	$(call pytest_vm,volume continuity)
+check-volume-life: deb ## stock MariaDB on real DRBD: snapshots, a full volume and the way out (root, 12 min)
+	$(needs) check
+	$(call pytest_vm,volume_life)
 check-manual-mode: deb ## stock MariaDB on real DRBD and two machines, through power cuts, a split and blackouts (root, 7 min)
 	$(needs) check
 	$(call pytest_vm,manual_mode)
@@ -230,5 +233,5 @@ build-tests: $(COMPAT_TESTS) $(B)/test/witness-pairs
 
 .PHONY: state-schema
 .PHONY: check-nfs
-.PHONY: check-apps check-rpm check-guides check-ansible check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites check-replicate check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume check-rest check-e2e check-all check-slow demo
+.PHONY: check-apps check-rpm check-guides check-ansible check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites check-replicate check-volume-life check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume check-rest check-e2e check-all check-slow demo
 .SECONDARY:

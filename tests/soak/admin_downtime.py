@@ -117,4 +117,6 @@ class Downtime:
             for error, is_exact in check_downtime(self.measure(group, since), reported, blind):
                 session.note(f'the downtime of {group} is wrong by {error / SECOND:+.3f} s')
                 how = '1 s' if is_exact else 'the stated uncertainty'
-                session.counts[f'outages reported within {how}'] += 1
+                # Without a client, a service that is cut off but keeps running seems to serve.
+                judge = 'a client' if 'ip' in session.notes.members(group) else 'the ledger'
+                session.counts[f'outages reported within {how} of {judge}'] += 1
