@@ -270,7 +270,7 @@ int dm_device_suspend_for_snapshot(struct volume_op *op)
 		return DISK_FAILED;
 	(void)unlink(path);
 	if (suspended && !released)
-		(void)volume_op_fail(op, "writes were suspended for too long");
+		(void)volume_op_fail(op, VOLUME_SUSPENDED_TOO_LONG);
 	return released ? 0 : DISK_FAILED;
 }
 

@@ -603,7 +603,7 @@ static void on_resume_command(struct volume_watcher *w, const struct volume_comm
 	struct io_suspend *h = find_volume_suspend(w, cmd->id);
 
 	if (!h) {
-		reply_to_command(w->daemon_fd, cmd->number, "writes were suspended for too long");
+		reply_to_command(w->daemon_fd, cmd->number, VOLUME_SUSPENDED_TOO_LONG);
 		return;
 	}
 	h->resume_number = cmd->number;

@@ -335,6 +335,10 @@ struct volume_done {
 	char problem[VOLUME_PROBLEM_SIZE]; /* the reason for a failure */
 };
 
+/* The problem if writes have resumed before all snapshots were taken (U14). */
+#define VOLUME_SUSPENDED_TOO_LONG \
+	"writes were suspended for too long. Try again, or first stop the group"
+
 /*
  * One message for each snapshot of a replica. The whole list is sent after each change; n = 0 means
  * that there are none.

@@ -19,7 +19,7 @@ from vm_mariadb import (
     prepare,
     query,
 )
-from vm_service import HERE, guest, install, status, wait
+from vm_service import HERE, Failure, guest, install, status, wait
 
 pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
 
@@ -77,9 +77,22 @@ def size_mib():
     return int(guest(owner(), 'df -m --output=size /var/lib/mysql | tail -1'))
 
 
+def take_snapshot():
+    """Emulated LVM rarely meets the limit of 2 s. The refusal must then leave nothing behind."""
+    try:
+        run_section(3, 'snapshots.md', 'Take snapshots')
+    except Failure as failure:
+        assert 'first stop the group' in str(failure)
+        wait('the removal', lambda: not any('before-upgrade' in guest(i, 'lvs') for i in HOSTS))
+        insert(1)
+        guest(3, 'holdfast group stop mariadb --wait')
+        run_section(3, 'snapshots.md', 'Take snapshots')
+        guest(3, 'holdfast group start mariadb --wait')
+
+
 def test_snapshot_restores_the_database():
     insert(1)
-    run_section(3, 'snapshots.md', 'Take snapshots')
+    take_snapshot()
     insert(2)
     run_section(3, 'snapshots.md', 'Restore a snapshot')
     assert rows() == '1'
