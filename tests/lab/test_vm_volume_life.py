@@ -19,7 +19,7 @@ from vm_mariadb import (
     prepare,
     query,
 )
-from vm_service import HERE, Failure, guest, install, status, wait
+from vm_service import HERE, Failure, guest, install, lab, status, wait
 
 pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
 
@@ -77,6 +77,14 @@ def size_mib():
     return int(guest(owner(), 'df -m --output=size /var/lib/mysql | tail -1'))
 
 
+def read_boot_id(i):
+    """Returns None while the machine does not answer."""
+    try:
+        return guest(i, 'cat /proc/sys/kernel/random/boot_id', 10)
+    except (Failure, lab.Fail):
+        return None
+
+
 def take_snapshot():
     """Emulated LVM rarely meets the limit of 2 s. The refusal must then leave nothing behind."""
     try:
@@ -131,8 +139,7 @@ def test_uninstall_leaves_a_plain_server_with_every_row():
     guest(1, 'holdfast cluster stop --yes')
     for i in HOSTS:
         guest(i, 'systemctl disable --now holdfast; holdfastd --ebpf-detach; dpkg -P holdfast')
-    boot_id = 'cat /proc/sys/kernel/random/boot_id'
-    before = guest(1, boot_id)
-    guest(1, 'systemctl reboot', check=False)
-    wait('the reboot', lambda: guest(1, boot_id, check=False) not in ('', before))
+    before = read_boot_id(1)
+    guest(1, "setsid --fork sh -c 'sleep 1; systemctl reboot' >/dev/null 2>&1 </dev/null")
+    wait('the reboot', lambda: read_boot_id(1) not in (None, before), interval=2)
     assert rows() == '1,3,4,5'
