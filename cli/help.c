@@ -262,8 +262,8 @@ static const struct {
 	 "to add a service: holdfast service add UNIT. For other resources: holdfast config edit"},
 	{"downtime|uptime|outages|sla", "to report the downtime: holdfast availability [SERVICE]"},
 	{"log|logs|history|journal|why",
-	 "to see what happened: holdfast events, or holdfast explain [SERVICE]. A service's own log "
-	 "is in the journal of its node"},
+	 "to see what happened: holdfast events, or holdfast explain [SERVICE]. A service's own "
+	 "log is in the journal of its node"},
 	{"vip|vips|ip|address|vrrp|master|primary",
 	 "to see which node has a floating IP (VIP): holdfast status [ADDRESS]"},
 	{"mon|crm_mon|watch|top", "to watch the cluster: holdfast status --watch"},

@@ -65,8 +65,8 @@ static const struct {
 	[REPLY_NO_QUORUM] = {": command refused, this node has no quorum", NULL},
 	[REPLY_BAD_TARGET] =
 		{": node ",
-		 " is not in the group's node list (see its keys nodes and ban), is a witness, or lacks the database standby "
-		 "that the group needs"},
+		 " is not in the group's node list (see its keys nodes and ban), is a witness, or "
+		 "lacks the database standby that the group needs"},
 	[REPLY_TARGET_DOWN] = {": node ", " is not in the cluster, or is stopping"},
 	[REPLY_NO_TARGET] = {": no other node can run it", NULL},
 	[REPLY_OFFLINE] = {" is stopped. Use the start command instead", NULL},
