@@ -31,6 +31,10 @@ groups = ();
 '''
 ROWS = 'SELECT GROUP_CONCAT(n ORDER BY n) FROM synced'
 FILLER = '/var/lib/mysql/filler'
+# The image masks these units to boot faster. LVM would then start dmeventd outside its unit, and a
+# shutdown would wait 90 s for it.
+UNMASK_LVM_MONITOR = '''rm /etc/systemd/system/{lvm2-monitor.service,dm-event.socket}
+systemctl daemon-reload; systemctl start dm-event.socket lvm2-monitor.service'''
 
 
 @pytest.fixture(scope='module', autouse=True)
@@ -44,6 +48,7 @@ def set_up():
     install(ALL)
     for i in ALL:
         prepare(i)
+        guest(i, UNMASK_LVM_MONITOR)
         guest(
             i,
             f"umask 077; cat >/etc/holdfast/holdfast.conf <<'EOF'\n{CONFIG}EOF\n"
