@@ -368,6 +368,11 @@ uint8_t resource_result_from_exit(const struct proc_result *end);
  * plus CORE_EVENT_RESOURCE_LOST if the resource is not running.
  */
 void resources_probe(struct resources *resources, uint16_t index);
+/*
+ * For a resource that is online: reports it as lost if it is isolated by its own cgroup, and has no
+ * process there. A probe could still find a copy that was started by hand, without isolation (K18).
+ */
+void resources_check_isolated_processes(struct resources *resources, uint16_t index);
 /* Whether the resource's own monitor reported "running" right after a successful stop (G22a). */
 bool resources_monitor_always_running(const struct resources *resources, uint16_t index);
 void resources_dispatch_events(struct resources *resources);

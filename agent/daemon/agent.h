@@ -199,6 +199,8 @@ void resource_probe_group(struct agent *agent, uint16_t group);
  */
 bool resource_defer_loss(struct agent *agent, const struct core_event *event);
 void resource_probe_deferred(struct agent *agent);
+/* Finds out what an administrator has left running. `group` is UINT16_MAX for all groups. */
+void resource_end_maintenance(struct agent *agent, uint16_t group);
 /*
  * Probes the resources that are new or changed since configuration `old`. They may already be
  * running, because administrators often add an existing service to the configuration (G22).

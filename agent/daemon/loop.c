@@ -219,7 +219,7 @@ static void handle_emitted_event(struct agent *agent, const struct event *event)
 		fencing_on_fence_delayed(agent->fencing, event->node);
 	if (event->id == EVENT_MAINTENANCE_ENDED ||
 	    (event->id == EVENT_GROUP_MAINTENANCE && !event->arg[0]))
-		resource_probe_deferred(agent);
+		resource_end_maintenance(agent, event->group);
 	if (event->id == EVENT_GROUP_RECHECK)
 		resource_probe_group(agent, event->group);
 	/*

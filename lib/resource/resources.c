@@ -12,6 +12,7 @@
 #include "lib/resource/unit_jobs.h"
 #include "lib/resource/last_output.h"
 #include "lib/config/resource/exec.h"
+#include "lib/proc/cgroup.h"
 #include "lib/util/clock.h"
 #include "lib/util/hash.h"
 #include "lib/util/log.h"
@@ -940,6 +941,28 @@ void resources_probe(struct resources *r, uint16_t index)
 	if (!clone && r->runs[index].operation & OPERATION_PROBE)
 		r->runs[index].probe_again = true;
 	start_probe(r, index, clone);
+}
+
+static void count_process(pid_t, void *count)
+{
+	++*(unsigned int *)count;
+}
+
+void resources_check_isolated_processes(struct resources *r, uint16_t index)
+{
+	const struct resource_config *config = resources_config_at(r, index);
+	_cleanup_close_ int cgroup = -1;
+	unsigned int count = 0;
+
+	if (!config->isolated || config->everywhere || config->type->get_unit)
+		return;
+	cgroup = cgroup_open_by_name(r->ctx.config->run_directory, config->name);
+	if (cgroup < 0 && cgroup != -ENOENT)
+		return;
+	if (cgroup >= 0)
+		cgroup_for_each_process(cgroup, ".", count_process, &count);
+	if (count == 0)
+		handle_resource_lost(r, index, "none of its isolated processes is left");
 }
 
 void resources_probe_in_background(struct resources *r, uint16_t index)

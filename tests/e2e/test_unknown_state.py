@@ -437,3 +437,18 @@ def test_reboot_stops_units_in_order(c, before):
     c.wait_halted('n1')
     c.boot('n1')
     assert c.path('n1', '/var/lib/app-pids').read_text() == ''
+
+
+@pytest.mark.parametrize('scope', ['', '--group g'])
+def test_isolated_service_restarted_by_hand_returns_to_its_cgroup(c, scope):
+    """The agent finds the copy, which has no lease filter and would prevent a failover (K18)."""
+    c.install_agent().create(OCF.replace('; }', '; isolate_on_quorum_loss = true; }'))
+    isolated = c.copies(7001)
+    c.run('n1', f'holdfast maintenance on {scope}; holdfast maintenance off {scope}')
+    c.run('n1', f'holdfast maintenance on {scope}')
+    assert c.copies(7001) == isolated
+    c.run('n1', '/opt/svc stop; systemd-run --wait -p KillMode=process /opt/svc start')
+    c.run('n1', f'holdfast maintenance off {scope}')
+    c.wait('the restart', lambda: len(c.events('n1', 'resource-online')) == 2, 20)
+    c.run('n1', "grep '/svc$' /proc/$(pgrep -xf 'sleep 7001')/cgroup")
+    c.wait_healthy()

@@ -345,6 +345,17 @@ void resource_probe_deferred(struct agent *agent)
 		resource_probe_all(agent);
 }
 
+void resource_end_maintenance(struct agent *agent, uint16_t group)
+{
+	const struct config *config = agent->ctx.config;
+
+	for (uint16_t i = 0; i < config->n_resources; i++)
+		if ((group == UINT16_MAX || config->resources[i].group == group) &&
+		    core_get_resource_state(agent->ctx.core, i, agent->ctx.self) == RESOURCE_ONLINE)
+			resources_check_isolated_processes(agent->resources, i);
+	resource_probe_deferred(agent);
+}
+
 /* A status command can be added while the resource runs, and counts as no change (G37c). */
 static bool has_gained_probe(const struct resource_config *r, const struct config *old)
 {
