@@ -491,7 +491,7 @@ static const struct event_info catalogue[] = {
 	 "{0obstacle}{text}"},
 	{EVENT_PREREQUISITE_MET, EVENT_NOTICE, "prerequisite-met",
 	 {"previous problem, as in prerequisite-unmet; 0 for a failed start",
-	  "time unreachable for clients"},
+	  "time unreachable for clients", "1 if the problem can merely no longer be observed"},
 	 "group {group} {0?can run|has no warning|can run|has free disk space|no longer has an "
 	 "address conflict|can be reached|can run} on {node}{0? again|| again| again|| "
 	 "again}{text}"},

@@ -72,6 +72,13 @@ story a group that cannot move is reachable again with the first reply (A24)
 	n0 loses the arbiter; 1s pass; g0.unmet_prereq[n0] = PREREQ_NO_LINK
 	n0 reaches the arbiter; 80ms pass; g0.unmet_prereq[n0] = PREREQ_OK; nothing has moved
 
+story a report that ends without a reply says so (A24)
+	start 2 nodes with arbiter=yes g0.n_nodes=1
+	n0 loses the arbiter; 1s pass; n0 reaches the arbiter; 80ms pass
+	event PREREQUISITE_MET; last[EVENT_PREREQUISITE_MET].arg[2] = 0
+	3s pass; n0 loses the arbiter; 1s pass; n1 loses the arbiter; 1s pass
+	g0.unmet_prereq[n0] = PREREQ_OK; last[EVENT_PREREQUISITE_MET].arg[2] = 1
+
 story with three nodes, the node that reaches the arbiter gets the group (A23)
 	three nodes with an arbiter; n0 n1 n2 lose the arbiter; 5s pass
 	n0 n1 n2 reach the arbiter; 3s pass; nothing has moved

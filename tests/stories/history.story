@@ -148,6 +148,14 @@ story a lost client link counts until the switch forwards again
 	at 20s n0 logs GATEWAY_RECOVERED with arg[0]=7950ms
 	record() = 1; entry 0 is NETWORK from 10s for 10s
 
+story the loss of the node that reached the arbiter does not end a lost client link
+	web runs on n0; at 10300ms n0 has web PREREQUISITE_UNMET with arg[0]=PREREQ_NO_LINK arg[1]=300ms
+	at 12s n0 has web PREREQUISITE_MET with arg[0]=PREREQ_NO_LINK arg[2]=1
+	record() = 1; entry 0 is ongoing
+	at 15s n1 logs ARBITER_REACHABLE with arg[0]=0; record() = 1; entry 0 is ongoing
+	at 20s n0 logs ARBITER_REACHABLE with arg[0]=0; record() = 1; entry 0 is NETWORK from 10s for 10s
+	entry_of(0).unconfirmed_us = 8s
+
 story a stopped resource does not hide a failover
 	web runs on n0; at 10s n0 has web RESOURCE_STOPPING with resource=r0
 	at 20300ms n1 misses n0; at 21s n1 assigns web to n2 from n0 for FAILOVER

@@ -153,6 +153,9 @@ static void set_group_cut_off(struct core *c, uint16_t group, bool cut_off)
 	ha_time since =
 		ha_time_max(ha_time_max(c->arbiter.last_ping_at, c->node.started_at), g->since);
 	bool serves = cut_off && g->state == GROUP_ONLINE;
+	/* The report also ends when no other node reaches the arbiter, which repairs nothing. */
+	bool is_unknown = !cut_off && c->connectivity.local.arbiter == ARBITER_REACH_LOST;
+	const char *text = NULL;
 
 	if (g->cut_off == cut_off)
 		return;
@@ -160,12 +163,15 @@ static void set_group_cut_off(struct core *c, uint16_t group, bool cut_off)
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 	if (g->unmet_prereq >= PREREQ_NO_LINK) /* the daemon has logged a more precise reason */
 		return;
+	if (cut_off)
+		text = "the arbiter is reachable from another node, but not from this node";
+	else if (is_unknown)
+		text = "this is only assumed, because no node reaches the arbiter now";
 	core_set_event_text(
 		core_log_group(c, cut_off ? EVENT_PREREQUISITE_UNMET : EVENT_PREREQUISITE_MET,
 			       group, c->self, PREREQ_NO_LINK,
-			       serves ? ha_time_since(c->now, since) : 0),
-		cut_off ? "the arbiter is reachable from another node, but not from this node"
-			: NULL);
+			       serves ? ha_time_since(c->now, since) : 0, is_unknown),
+		text);
 }
 
 /*

@@ -398,7 +398,7 @@ static void end_interruption_if_served(struct pass *p, struct history_group *g)
 	struct history_entry *entry = &g->open;
 
 	if (!g->online || g->blocked || g->recovering[0] || g->failing[0] ||
-	    find_in_list(g->cut_off, g->owner))
+	    find_in_list(g->cut_off, g->owner) || g->link_unknown_us)
 		return;
 	if (entry->start_us && entry->kind == HISTORY_STOP && entry->resources[0] && g->stopped[0])
 		return;
@@ -412,6 +412,14 @@ static void end_interruption_if_served(struct pass *p, struct history_group *g)
 		(void)snprintf(entry->resources, sizeof entry->resources, "%s", g->stopped);
 		set_cause(entry, "by an earlier command");
 	}
+}
+
+/* Clients may have been served while the state of the owner's link was unknown. */
+static void end_unknown_link(const struct pass *p, struct history_group *g)
+{
+	if (g->link_unknown_us && g->open.start_us)
+		g->open.unconfirmed_us += p->now_us - g->link_unknown_us;
+	g->link_unknown_us = 0;
 }
 
 /* Forgets the group's state. An interruption is known to have lasted until `end_us`. */
@@ -835,6 +843,8 @@ static void on_group_online(struct pass *p, struct history_group *g)
 		else
 			begin_stop_for_cause(p, g, p->event->arg[0]);
 	}
+	if (!is_owner(g, p->origin))
+		end_unknown_link(p, g);
 	copy_name(g->owner, p->origin->name);
 	g->first_us = g->first_us ?: p->now_us;
 	g->online = true;
@@ -895,6 +905,10 @@ static void on_prerequisite_changed(struct pass *p, struct history_group *g)
 	serves = is_owner(g, p->origin) && g->online;
 	if (serves)
 		follow_package_upgrade(p, g);
+	if (serves && is_lost)
+		end_unknown_link(p, g);
+	else if (serves && e->arg[0] == PREREQ_NO_LINK && e->arg[2] && g->open.start_us)
+		g->link_unknown_us = p->now_us;
 	/* The owner reports a short loss of the link only when it has ended. */
 	if (serves && e->arg[0] == PREREQ_NO_LINK &&
 	    (is_lost || (e->arg[1] && time_before_event(p, e->arg[1]) > g->served_us)))
@@ -907,6 +921,16 @@ static void on_prerequisite_changed(struct pass *p, struct history_group *g)
 		g->open.number = p->number;
 	if (serves)
 		end_interruption_if_served(p, g);
+}
+
+/* The arbiter has answered the node, or may have been replaced, or the node has started anew. */
+static void on_link_evidence(struct pass *p)
+{
+	for_each_group(g, p->history) if (g->link_unknown_us && is_owner(g, p->origin))
+	{
+		end_unknown_link(p, g);
+		end_interruption_if_served(p, g);
+	}
 }
 
 /* A switch may forward packets long after the owner has announced its floating IPs. */
@@ -1119,6 +1143,7 @@ static void on_node_event(struct pass *p)
 	switch (e->id) {
 	case EVENT_AGENT_STARTED:
 		on_cluster_service_started(p);
+		on_link_evidence(p);
 		break;
 	case EVENT_AGENT_STOPPED:
 		on_cluster_service_stopped(p);
@@ -1135,6 +1160,10 @@ static void on_node_event(struct pass *p)
 		break;
 	case EVENT_CONFIG_APPLIED:
 		on_config_applied(p);
+		on_link_evidence(p);
+		break;
+	case EVENT_ARBITER_REACHABLE:
+		on_link_evidence(p);
 		break;
 	case EVENT_MAINTENANCE_STARTED:
 		h->maintenance_us = h->maintenance_us ?: p->now_us;

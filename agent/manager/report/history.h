@@ -76,7 +76,9 @@ struct history_group {
 	int64_t first_us;		  /* When it was first known to run. */
 	int64_t served_us;		  /* When it was last served again. */
 	int64_t maintenance_us;		  /* When its own maintenance mode began. */
-	struct history_entry open;	  /* The current interruption, if `start_us` is set. */
+	/* Since then, nothing has shown whether clients can reach the owner again. */
+	int64_t link_unknown_us;
+	struct history_entry open; /* The current interruption, if `start_us` is set. */
 };
 
 /* What the events so far say about a node. */

@@ -52,6 +52,7 @@ static const struct field entry_fields[] = {
 	FIELD(history_group, NUMBER, first_us),
 	FIELD(history_group, NUMBER, served_us),
 	FIELD(history_group, NUMBER, maintenance_us),
+	FIELD(history_group, NUMBER, link_unknown_us),
 	{0},
 }, node_fields[] = {
 	FIELD(history_node, TEXT, name),
