@@ -923,7 +923,7 @@ static void on_prerequisite_changed(struct pass *p, struct history_group *g)
 		end_interruption_if_served(p, g);
 }
 
-/* The arbiter has answered the node, or may have been replaced, or the node has started anew. */
+/* The arbiter has answered the node, or may have been replaced, or the node has restarted. */
 static void on_link_evidence(struct pass *p)
 {
 	for_each_group(g, p->history) if (g->link_unknown_us && is_owner(g, p->origin))
