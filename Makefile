@@ -90,9 +90,9 @@ HB       := hb/loader hb/udp hb/wire
 DISK     := disk/fs disk/quorum disk/scsi
 CONFIG   := lib/config lib/config/resource
 RESOURCE := lib/resource lib/resource/inspect
-CLI      := cli cli/commands cli/render cli/service cli/service/messages
+CLI      := cli cli/commands cli/render cli/service cli/service/messages lib/status
 TOOL     := cli/tool cli/service/node cli/service/observer cli/simulate cli/archive
-MODULES  := $(addprefix lib/,collect ipc net proc proxy site startup status store util varlink) $(CONFIG) $(RESOURCE) \
+MODULES  := $(addprefix lib/,collect ipc net proc proxy site startup store util varlink) $(CONFIG) $(RESOURCE) \
             $(CORE) $(DAEMON) $(MANAGER) $(DRIVERS) $(HELPERS) $(HB) $(DISK) disk/volume fence/agents fence/run \
             $(CLI) $(TOOL) cli/compat cli/setup rest witness
 sources   = $(filter-out $(if $(NO_MODBUS),%modbus.c),$(wildcard $(1)))
@@ -218,7 +218,7 @@ $(B)/bin/holdfast-compat: $(B)/obj/cli/compat/main.o $(call lib,cli/compat $(CLI
 # agents, which are started once for each action.
 own_link = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $(filter %.o,$^) \
             -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(1)
-$(B)/bin/holdfast-rest: $(B)/obj/rest/main.o $(call lib,rest lib/config lib/varlink lib/proc lib/events lib/util)
+$(B)/bin/holdfast-rest: $(B)/obj/rest/main.o $(call lib,rest lib/config lib/status lib/varlink lib/proc lib/events lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libconfig jansson) $(REST_LIBS))
 $(B)/bin/holdfast-witness: $(B)/obj/witness/main.o $(call lib,witness hb/udp hb/wire lib/store $(CORE) lib/util)
 	$(call own_link,$(call pkg,--libs jansson nettle) -pthread)

@@ -516,6 +516,12 @@ static const struct cli_option keygen_options[] = {
 	{0},
 };
 
+static const struct cli_option token_options[] = {
+	{"role", 0, "view|operate|configure", "what its holder may do (default: view)"},
+	{"expires", 0, "TIME", "how long it is valid (default: 90d)"},
+	{0},
+};
+
 #define ACCEPTED "Once accepted, the command is carried out even if a node fails."
 
 /* clang-format off */
@@ -872,6 +878,13 @@ const struct cli_command cli_commands[] = {
 	 cli_disk_show, "dump"},
 	{"disk wipe", "DEVICE", 1, 1, "remove the label from a quorum disk",
 	 "The command is refused while a node uses the disk.", NULL, cli_disk_wipe, NULL},
+	{"token create", "TOKEN", 1, 1, "create a token for the REST API",
+	 "Prints the token once; the cluster stores only its hash. It works on every node, in the "
+	 "header 'Authorization: Bearer'.",
+	 token_options, cli_token_create, NULL},
+	{"token list", "", 0, 0, "list the API tokens", NULL, NULL, cli_token_list, NULL},
+	{"token revoke", "TOKEN", 1, 1, "make an API token invalid", NULL, NULL, cli_token_revoke,
+	 NULL},
 	{"keygen", "FILE", 1, 1, "create a cluster key",
 	 "Copy the key file to every node. With --rotate, the old key stays valid, so that the "
 	 "nodes can be updated one at a time.",

@@ -46,6 +46,7 @@ enum config_section {
 	CONFIG_SITE,
 	CONFIG_PAIR,
 	CONFIG_ACCOUNT,
+	CONFIG_TOKEN,
 	CONFIG_SECTION_COUNT_
 };
 
@@ -372,6 +373,20 @@ struct account_config {
 	uint32_t id;
 };
 
+#define TOKENS_MAX 64
+
+/* What the holder of an API token may do. Each role includes the previous ones. */
+enum token_role { TOKEN_VIEW, TOKEN_OPERATE, TOKEN_CONFIGURE };
+
+/* An API token (docs/design/delegation.md). */
+struct token_config {
+	char name[NAME_SIZE];
+	unsigned int line;
+	uint8_t role;		       /* enum token_role */
+	char *hash;		       /* the SHA-256 of the token, in hexadecimal */
+	uint64_t created_s, expires_s; /* seconds since 1970 */
+};
+
 struct managed_config {
 	char *uuid; /* Identifies this cluster; NULL if no daemon has written this section yet. */
 	uint32_t last_id; /* The highest ID ever assigned to a volume, site or account. */
@@ -442,7 +457,7 @@ struct config {
 	struct storage_config storage;
 	struct local_site_config site;
 	struct managed_config managed;
-	uint8_t n_volumes, n_databases, n_promotable, n_sites, n_pairs, n_accounts;
+	uint8_t n_volumes, n_databases, n_promotable, n_sites, n_pairs, n_accounts, n_tokens;
 	struct volume_config volumes[VOLUMES_MAX];
 	/* Volumes, databases and promotable clones together are limited to VOLUMES_MAX. */
 	struct database_config databases[VOLUMES_MAX];
@@ -450,6 +465,7 @@ struct config {
 	struct site_config sites[SITES_MAX];
 	struct pair_config pairs[VOLUMES_MAX];
 	struct account_config accounts[ACCOUNTS_MAX];
+	struct token_config tokens[TOKENS_MAX];
 	uint64_t planned_grace_us; /* How long planned work causes no alert. */
 	uint16_t channel_port;	   /* TCP port for connections between the nodes' daemons. */
 	char *script_directory;	   /* Holds the scripts for `holdfast script run`. */
@@ -460,7 +476,10 @@ struct config {
 	char *key_file, *state_directory, *socket_path, *run_directory;
 	/* The name of the system group that is granted each permission level. */
 	char *access_group[VARLINK_ACCESS_COUNT_];
-	bool realtime; /* Request real-time scheduling. */
+	/* The system group that has the configure role, or NULL while that role is off. */
+	char *configure_group;
+	char **offered_units; /* that the configure role may protect, or NULL */
+	bool realtime;	      /* Request real-time scheduling. */
 	uint32_t event_records;
 	/*
 	 * Set by config_load(). `hash` covers all shared settings, `safety_hash` the nodes, votes
@@ -968,6 +987,8 @@ char *config_print(const struct config *config);
  * is no difference, and NULL if out of memory.
  */
 char *config_format_differences(const struct config *from, const struct config *to);
+/* Likewise, but hides the values that a viewer may not see. */
+char *config_format_public_differences(const struct config *from, const struct config *to);
 /* How the configuration `to` affects a resource of `from`. */
 enum config_resource_change {
 	CONFIG_RESOURCE_CHANGED,

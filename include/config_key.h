@@ -102,6 +102,11 @@ struct config_key {
 	 */
 	bool live;
 	bool needs_restart; /* A running process cannot apply a new value. */
+	/*
+	 * The configure role may change the key. No value of it may name a program, a unit or a
+	 * file, or weaken the protection against split brain (docs/design/delegation.md).
+	 */
+	bool delegable;
 	bool required;
 	/* Range of a number, of a duration in microseconds, or of the length of a list. */
 	uint64_t min, max;
@@ -115,13 +120,14 @@ struct config_key {
 };
 
 /* Helpers for key tables. */
-#define KEY(n, t)     .name = (n), .type = &config_type_##t
-#define AT(s, f)      .offset = offsetof(struct s, f)
-#define AUX_AT(s, f)  .aux_offset = offsetof(struct s, f)
-#define PRIV_AT(s, f) .in_priv = true, .offset = offsetof(struct s, f)
-#define MS(n)	      ((n)*USEC_PER_MSEC)
-#define SECONDS(n)    ((n)*USEC_PER_SEC)
-#define HOURS(n)      SECONDS((n)*3600)
+#define KEY(n, t)	    .name = (n), .type = &config_type_##t
+#define DELEGABLE_KEY(n, t) KEY(n, t), .delegable = true
+#define AT(s, f)	    .offset = offsetof(struct s, f)
+#define AUX_AT(s, f)	    .aux_offset = offsetof(struct s, f)
+#define PRIV_AT(s, f)	    .in_priv = true, .offset = offsetof(struct s, f)
+#define MS(n)		    ((n)*USEC_PER_MSEC)
+#define SECONDS(n)	    ((n)*USEC_PER_SEC)
+#define HOURS(n)	    SECONDS((n)*3600)
 
 /*
  * Value types. Strings are stored as char *, and lists as NULL-terminated char **. Numbers and

@@ -23,10 +23,11 @@ struct config_settings_change {
 	const char *object;
 	struct config_assignment assignments[CONFIG_ASSIGNMENTS_MAX];
 	size_t n;
+	bool is_delegated; /* Refuse what the configure role may not change, with NeedsRoot. */
 };
 
 struct config_settings_error {
-	const char *name; /* NoSuchObject, NoSuchKey or InvalidSetting */
+	const char *name; /* NoSuchObject, NoSuchKey, InvalidSetting or NeedsRoot */
 	char text[768];
 };
 
@@ -43,6 +44,10 @@ _must_check_ int config_settings_edit(const char *text, const struct config_sett
  */
 json_t *config_settings_describe(const struct config *config, const char *object,
 				 struct config_settings_error *error);
+
+/* Likewise, but only for the keys that the configure role may change, and without secrets. */
+json_t *config_settings_describe_delegable(const struct config *config, const char *object,
+					   struct config_settings_error *error);
 
 /* Returns the group of a service or the group itself, or UINT16_MAX for any other object. */
 uint16_t config_settings_get_group(const struct config *config, const char *object);

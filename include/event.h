@@ -266,6 +266,8 @@ enum event_id {
 	EVENT_ALERT_SENT = 520,	      /* holdfast-notify has delivered an alert. */
 	EVENT_ALERT_FAILED = 521,
 	EVENT_USER_MESSAGE = 522, /* written by clplogcmd; arg[0] is its enum event_severity */
+	EVENT_DRILL_PASSED = 523, /* `holdfast drill` has ended; arg[0] is the outage */
+	EVENT_DRILL_FAILED = 524,
 	/* 6xx: monitors; arg[0] is the monitor's index */
 	EVENT_MONITOR_NORMAL = 600,
 	EVENT_MONITOR_CAUTION = 601,
@@ -476,6 +478,15 @@ enum job_kind {
 	JOB_PAIR_SWITCH,
 	JOB_PAIR_REMOVE,
 	JOB_VOLUME_MOVE,
+	/* The remaining kinds are operations (docs/design/delegation.md). */
+	JOB_SERVICE_ADD,
+	JOB_SERVICE_REMOVE,
+	JOB_SERVICE_SYNC,
+	JOB_SERVICE_RESTART,
+	JOB_SET,
+	JOB_GROUP_START,
+	JOB_DRILL,
+	JOB_VOLUME_RESIZE,
 	JOB_KIND_COUNT_
 };
 

@@ -367,6 +367,7 @@ FIELD(service, TEXT, unit)
 FIELD(service, JSON, units)
 FIELD(service, JSON, monitors)
 FIELD(service, JSON, volumes)
+FIELD(service, JSON, last_drill)
 END
 
 OBJECT(exclusion)
@@ -478,6 +479,16 @@ FIELD(job, WALL, started_wall_us)
 FIELD(job, WALL, ended_wall_us)
 FIELD(job, TEXT, error)
 FIELD(job, TEXT, message)
+FIELD(job, TEXT, node)
+END
+
+OBJECT(token)
+FIELD(token, TEXT, name, .column = "NAME")
+FIELD(token, TEXT, role, .column = "ROLE")
+FIELD(token, WALL, created_wall_us, .column = "CREATED", .none = "-")
+FIELD(token, WALL, expires_wall_us, .column = "EXPIRES")
+FIELD(token, FLAG, expired, .column = "STATUS", .words = "expired|valid")
+FIELD(token, TEXT, hash)
 END
 
 OBJECT(arbiter)

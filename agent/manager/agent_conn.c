@@ -55,6 +55,11 @@ void agent_conn_init(int control, int client)
 	(void)agent_conn_send((struct manager_msg){.kind = MANAGER_MSG_ACCEPTED});
 }
 
+void agent_conn_outlive_daemon(void)
+{
+	(void)fcntl(conn.control_fd, F_SETFL, 0);
+}
+
 void agent_conn_init_client_only(int client)
 {
 	conn.client = client;
@@ -203,6 +208,18 @@ void agent_conn_report_progress(json_t *parameters)
 		return;
 	/* The client may have received half a message, so it must get no further one. */
 	conn.replied = true;
+}
+
+/* The peer of a forwarded call is a proxy that runs as root, and therefore counts as "admin". */
+bool agent_conn_is_client_in_group(const char *name)
+{
+	struct varlink_groups groups;
+	struct varlink_peer peer;
+
+	varlink_groups_load(&groups,
+			    (const char *[VARLINK_ACCESS_COUNT_]){[VARLINK_ACCESS_VIEW] = name});
+	return varlink_read_peer_creds(conn.client, &groups, &peer) >= 0 &&
+	       peer.access == VARLINK_ACCESS_VIEW;
 }
 
 bool request_client_disconnected(const struct request_context *req)

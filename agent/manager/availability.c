@@ -251,13 +251,15 @@ json_t *handle_history_update(struct request_context *req)
 {
 	const struct history *history = history_load_and_save(req);
 	struct history_query query = parse_query(req);
-	json_t *summary = json_object();
+	json_t *summary = json_object(), *drills = drills_update(req);
 	char path[PATH_MAX];
 
 	for (uint16_t g = 0; g < req->config->n_groups; g++) {
 		query.group = req->config->groups[g].name;
 		(void)json_object_set_new(summary, query.group,
 					  totals_to_json(req, history, &query, query.group));
+		(void)json_object_set(json_object_get(summary, query.group), "last_drill",
+				      json_object_get(drills, query.group));
 	}
 	(void)save_json_without_sync(get_summary_path(req, path), summary);
 	return NULL;

@@ -176,4 +176,14 @@ void pair_replicate_snapshot(struct request_context *req, uint32_t id, const cha
 
 manager_handler_fn handle_account_add, handle_account_remove, handle_account_list;
 
+/* ---- agent/manager/tokens.c ---- */
+
+manager_handler_fn handle_token_create, handle_token_revoke, handle_token_list;
+
+/* ---- agent/manager/operations.c, agent/manager/unit_list.c ---- */
+
+manager_handler_fn handle_operation_plan, handle_operation_start, handle_operation_get;
+manager_handler_fn handle_unit_list;
+job_progress_fn operation_job_progress;
+
 #endif

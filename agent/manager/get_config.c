@@ -1,12 +1,14 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The methods GetConfig and GetSettings: the whole configuration or single objects, including
- * defaults.
+ * The methods GetConfig, GetSettings and GetKeys: the whole configuration or single objects,
+ * including defaults.
  */
 #include "agent/manager/request.h"
 
+#include "include/config_settings.h"
 #include "lib/status/object_types.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -54,4 +56,17 @@ json_t *handle_get_settings(struct request_context *req)
 	if (name && json_array_size(objects) == 0)
 		fail_exit_no_such_object(kind->name, name);
 	return json_pack("{s:o}", "objects", objects);
+}
+
+json_t *handle_get_keys(struct request_context *req)
+{
+	struct config_settings_error error;
+	json_t *keys = config_settings_describe_delegable(
+		req->config, param_required_string(req, "object"), &error);
+
+	if (!keys)
+		fail_exit("bad-target", "%s", error.text);
+	return json_pack("{s:o, s:o, s:b}", "keys", keys, "base",
+			 json_sprintf("%016" PRIx64, req->config->hash), "delegated",
+			 req->config->configure_group != NULL);
 }

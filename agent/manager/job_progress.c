@@ -59,6 +59,14 @@ static const struct {
 	[JOB_PAIR_SWITCH] = {"PairSwitch", pair_job_progress},
 	[JOB_PAIR_REMOVE] = {"PairRemove", progress_always_done},
 	[JOB_VOLUME_MOVE] = {"VolumeMove", volume_move_job_progress},
+	[JOB_SERVICE_ADD] = {"service add", operation_job_progress},
+	[JOB_SERVICE_REMOVE] = {"service remove", operation_job_progress},
+	[JOB_SERVICE_SYNC] = {"service sync", operation_job_progress},
+	[JOB_SERVICE_RESTART] = {"service restart", operation_job_progress},
+	[JOB_SET] = {"set", operation_job_progress},
+	[JOB_GROUP_START] = {"group start", operation_job_progress},
+	[JOB_DRILL] = {"drill", operation_job_progress},
+	[JOB_VOLUME_RESIZE] = {"volume resize", operation_job_progress},
 };
 
 /*
@@ -112,15 +120,16 @@ static json_t *job_to_json(const struct request_context *req, const struct job *
 
 	(void)snprintf(user, sizeof user, "%" PRIu64 "%s%s", job->uid, *job->from ? "@" : "",
 		       job->from);
-	return status_json(job, .number = job->number, .kind = job_kinds[job->kind].method,
-			   .object = job->object, .id = job->id, .user = user,
-			   .requester = *job->requester ? job->requester : NULL,
-			   .state = names[job->state],
-			   .percent = job->state == JOB_SUCCEEDED ? 100 : percent,
-			   .started_wall_us = job->began_wall_us,
-			   .ended_wall_us = job->ended_wall_us ? job->ended_wall_us : STATUS_NONE,
-			   .error = job->state == JOB_FAILED ? "failed" : NULL,
-			   .message = *job->message ? job->message : NULL);
+	return status_json(
+		job, .number = job->number, .kind = job_kinds[job->kind].method,
+		.object = job->object, .id = job->id, .user = user,
+		.requester = *job->requester ? job->requester : NULL, .state = names[job->state],
+		.percent = job->state == JOB_SUCCEEDED ? 100 : percent,
+		.started_wall_us = job->began_wall_us,
+		.ended_wall_us = job->ended_wall_us ? job->ended_wall_us : STATUS_NONE,
+		.error = job->state == JOB_FAILED ? "failed" : NULL,
+		.message = *job->message ? job->message : NULL,
+		.node = config_node_name(req->config, (uint8_t)(job->number % NODES_MAX)));
 }
 
 static const struct job *find_job_or_fail(const struct request_context *req, uint64_t number)

@@ -164,6 +164,11 @@ void agent_conn_reply_partial(json_t *parameters);
 /* Like agent_conn_reply_partial(), but the process continues if the client has gone away. */
 void agent_conn_report_progress(json_t *parameters);
 
+/* If holdfastd exits, this process continues until its next message to the daemon. */
+void agent_conn_outlive_daemon(void);
+
+/* Returns whether the client is a process of this node in the system group `name`. May block. */
+bool agent_conn_is_client_in_group(const char *name);
 /* Returns true if the client has closed the connection on which it waited for the reply. */
 bool request_client_disconnected(const struct request_context *req);
 
@@ -235,9 +240,16 @@ manager_handler_fn handle_get_report, handle_get_backup;
 manager_handler_fn handle_get_availability, handle_history_update;
 /*
  * Returns what the last update of the history says about the group, or NULL. It has the fields of
- * the type Availability, for the last 30 days. The result is borrowed.
+ * the type Availability, for the last 30 days, and "last_drill". The result is borrowed.
  */
 const json_t *availability_get_summary(const struct request_context *req, const char *group);
+
+/* agent/manager/drills.c */
+/*
+ * Saves the newest drill of each group, which the event log would drop in time. Returns an object
+ * with a value of the type Drill for each group that has had one.
+ */
+json_t *drills_update(const struct request_context *req);
 
 /* agent/manager/restart.c */
 manager_handler_fn handle_group_restart, handle_resource_restart;
@@ -248,7 +260,7 @@ manager_handler_fn handle_peer_check;
 /* agent/manager/command_result.c, agent/manager/events.c, agent/manager/get_config.c,
  * agent/manager/explain.c */
 manager_handler_fn handle_idle_check, handle_command_result, handle_get_events, handle_get_config,
-	handle_get_settings;
+	handle_get_settings, handle_get_keys;
 manager_handler_fn handle_explain, handle_get_failovers;
 /*
  * Converts an event to JSON for clients. Objects are given the names that they had when the event

@@ -99,6 +99,15 @@ static json_t *find_last_interruption(const struct request_context *req,
 	return json_incref(json_object_get(history, "last_interruption")) ?: json_null();
 }
 
+static json_t *find_last_drill(const struct request_context *req,
+			       const struct config_service *service)
+{
+	const json_t *history =
+		availability_get_summary(req, req->config->groups[service->group].name);
+
+	return json_incref(json_object_get(history, "last_drill")) ?: json_null();
+}
+
 json_t *status_services_to_json(const struct request_context *req)
 {
 	const struct config *config = req->config;
@@ -113,6 +122,7 @@ json_t *status_services_to_json(const struct request_context *req)
 			.group = config->groups[from.group].name,
 			.shares_group = from.shares_group,
 			.last_interruption = find_last_interruption(req, &from),
+			.last_drill = find_last_drill(req, &from),
 			.units = json_array(),
 			.addresses = json_array(),
 			.data = json_array(),

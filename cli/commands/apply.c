@@ -11,6 +11,7 @@
 #include "include/status.h"
 #include "include/config_client.h"
 #include "lib/util/conftext.h"
+#include "lib/util/delegation.h"
 #include "lib/util/file.h"
 #include "lib/util/hostname.h"
 #include "lib/util/utf8.h"
@@ -85,13 +86,19 @@ static void print_validation_problems(const struct cli *cli, const struct transa
 	}
 }
 
+/* With --json, the result has the plan. The web UI shows the text of a delegated command too. */
+static bool prints_plan(const struct cli *cli)
+{
+	return !cli->json || delegation_is_active();
+}
+
 static void print_apply_plan(const struct cli *cli, const struct transaction *t,
 			     const json_t *differences, const json_t *effects)
 {
 	bool differs = json_array_size(differences) > 0;
-	FILE *out = cli->out;
+	FILE *out = cli_progress_stream(cli);
 
-	if (cli->json)
+	if (!prints_plan(cli))
 		return;
 	fputs(differs ? "  " : "", out);
 	text_put_joined(out, differences, "\n  ");
@@ -351,8 +358,8 @@ static enum cli_exit confirm_edit(struct cli *cli, const struct apply_job *job)
 
 static enum cli_exit report_success(const struct cli *cli, const char *message)
 {
-	if (!cli->json)
-		fputs(message, cli->out);
+	if (prints_plan(cli))
+		fputs(message, cli_progress_stream(cli));
 	return CLI_OK;
 }
 

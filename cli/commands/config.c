@@ -9,6 +9,7 @@
 #include "cli/tool.h"
 #include "include/status.h"
 #include "lib/util/clock.h"
+#include "lib/util/delegation.h"
 #include "lib/util/distribution.h"
 #include "lib/util/file.h"
 #include "lib/util/program.h"
@@ -104,6 +105,20 @@ char *config_fetch_text(struct cli *cli)
 		at = (size_t)(stpcpy(all + at, text) - all);
 	}
 	return all;
+}
+
+char *config_fetch_text_to_edit(struct cli *cli)
+{
+	const char *permitted = delegation_get_config_hash();
+	char *text = config_fetch_text(cli);
+	_cleanup_json_ json_t *state =
+		permitted ? call_agent(cli, "ConfigState", NULL, CALL_TIMEOUT_US) : NULL;
+
+	if (permitted && !field_equals(state, "hash", permitted))
+		cli_fail_exit(cli, CLI_FAILED, "Conflict",
+			      "nothing was changed, because another command has changed the "
+			      "configuration meanwhile");
+	return text;
 }
 
 /*

@@ -534,19 +534,35 @@ static enum drill_method parse_drill_method(struct cli *cli, const char *by)
 	cli_usage_error(cli, "--by must be move, monitor, node or manual, not '%s'", by);
 }
 
+/* An older daemon lacks the method, which does not affect the drill. */
+static void record_result(const struct drill *d)
+{
+	struct cli quiet = cli_copy_quiet(d->cli);
+
+	json_decref(call_agent(&quiet, "DrillRecord",
+			       json_pack("{s:s, s:b, s:I}", "group", d->group, "passed", !d->failed,
+					 "outage_us", (json_int_t)d->outage_us),
+			       CALL_TIMEOUT_US));
+}
+
 static void run_drill_steps(struct drill *d)
 {
-	if (check_cluster_healthy(d) && check_group_can_move(d) &&
-	    (d->method != DRILL_MONITOR || find_monitor_that_recovers_group(d)) &&
-	    predict_target_node(d) && confirm_drill(d)) {
-		ha_time requested_at = clock_boottime();
+	ha_time requested_at;
+	bool has_begun;
 
-		if (trigger_failover(d) && wait_for_failover(d, requested_at))
-			verify_failover_result(d);
-	}
+	if (!check_cluster_healthy(d) || !check_group_can_move(d) ||
+	    (d->method == DRILL_MONITOR && !find_monitor_that_recovers_group(d)) ||
+	    !predict_target_node(d) || !confirm_drill(d))
+		return;
+	requested_at = clock_boottime();
+	has_begun = trigger_failover(d);
+	if (has_begun && wait_for_failover(d, requested_at))
+		verify_failover_result(d);
 	remove_injected_fault(d);
 	if (d->to[0] && !d->failed)
 		move_group_back(d);
+	if (has_begun)
+		record_result(d);
 }
 
 enum cli_exit cli_failover_drill(struct cli *cli, const struct cli_args *args)

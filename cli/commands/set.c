@@ -169,6 +169,15 @@ static void check_address_is_free(const struct setting_change *change, const jso
 			      field_get_string(entry, "address"));
 }
 
+static void check_delegated_addresses(const struct setting_change *change)
+{
+	const json_t *entry;
+
+	field_each (entry, change->edit, "new_addresses")
+		config_check_delegated_address(change->cli, field_get_array(entry, "nodes"),
+					       field_get_string(entry, "as_written"));
+}
+
 static void run_trials(const struct setting_change *change)
 {
 	const json_t *entry;
@@ -548,9 +557,10 @@ static enum cli_exit change_keys(struct cli *cli, const struct cli_args *args, b
 	call_redirect_to_member(cli, cli->err);
 	if (!args->arg[1])
 		return list_keys(cli, change.object);
-	change.old_text = config_fetch_text(cli);
+	change.old_text = config_fetch_text_to_edit(cli);
 	change.edit = run_tool(cli, "edit-keys", change.old_text, change.object, assignments);
 	change.status = call_get_status(cli);
+	check_delegated_addresses(&change);
 	/* A trial runs a program, which a dry run must not do. */
 	if (!cli_has_option(args, "force") && !cli_has_option(args, "dry-run"))
 		run_trials(&change);

@@ -12,6 +12,7 @@
 #include "include/status.h"
 #include "lib/util/dialog.h"
 #include "lib/util/parse.h"
+#include "lib/util/unit_name.h"
 
 #include <errno.h>
 #include <string.h>
@@ -36,17 +37,7 @@
 
 static void parse_unit_name(struct cli *cli, const char *name, char ret[static SERVICE_UNIT_SIZE])
 {
-	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-				      "0123456789:-_.\\@";
-	static const char *const types[] = {".service", ".socket", ".timer",  ".path",
-					    ".mount",	".swap",   ".target", ".automount"};
-	const char *suffix = ".service";
-
-	for (size_t i = 0; i < sizeof types / sizeof *types; i++)
-		if (strcmp(strrchr(name, '.') ?: "", types[i]) == 0)
-			suffix = "";
-	if (!*name || name[strspn(name, allowed)] ||
-	    snprintf(ret, SERVICE_UNIT_SIZE, "%s%s", name, suffix) >= SERVICE_UNIT_SIZE)
+	if (!unit_name_complete(name, ret))
 		cli_usage_error(cli, "'%s' is not the name of a systemd unit", name);
 }
 
@@ -63,7 +54,7 @@ static json_t *begin_command(struct service *s, const struct cli_args *args)
 	}
 	s->unit = s->name;
 	call_redirect_to_member(s->cli, s->cli->err);
-	s->old_text = config_fetch_text(s->cli);
+	s->old_text = config_fetch_text_to_edit(s->cli);
 	return names;
 }
 
@@ -338,6 +329,8 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 		service_refuse_unused_copies(&s);
 	}
 	service_check_nodes(&s);
+	if (!s.joins_group)
+		config_check_delegated_address(cli, s.plan.nodes, s.request.address);
 	service_refuse_outdated_originals(&s);
 	service_choose_mount_options(&s);
 	service_make_plan(&s, "add-service"); /* now with the units' timeouts */

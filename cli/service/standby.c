@@ -8,6 +8,7 @@
 #include "cli/service/service.h"
 #include "cli/text.h"
 #include "include/status.h"
+#include "lib/util/delegation.h"
 
 #include <string.h>
 
@@ -128,6 +129,8 @@ static json_t *finding_to_json(const json_t *report, const json_t *finding)
 
 	(void)json_object_del(result, "id");
 	(void)json_object_del(result, "acceptance_id");
+	if (delegation_is_active()) /* The detail is the output of the service's program. */
+		(void)json_object_del(result, "detail");
 	(void)json_object_update_new(result, json_pack("{s:s, s:s}", "node",
 						       field_get_string(report, "node"), "unit",
 						       field_get_string(report, "unit")));

@@ -5,6 +5,7 @@
 #include "cli/service/service.h"
 #include "cli/text.h"
 #include "include/status.h"
+#include "lib/util/delegation.h"
 #include "lib/util/clock.h"
 
 #include <errno.h>
@@ -418,8 +419,11 @@ static bool print_journal(const struct service *s, const char *node, const char 
 		return false;
 	text_printf(s->cli->err, "The journal of %s on %s (result: %s):\n", unit, node,
 		    journal.result);
-	each_string (line, journal.lines)
-		text_printf(s->cli->err, "  %s\n", line);
+	if (delegation_is_active())
+		text_printf(s->cli->err, "  Only root may read it: journalctl -u %s\n", unit);
+	else
+		each_string (line, journal.lines)
+			text_printf(s->cli->err, "  %s\n", line);
 	if (mentions_refused_socket(journal) && service_relies_on_isolation(s))
 		fputs("An isolated unit cannot use packet sockets. " SERVICE_OTHER_PROTECTION ".\n",
 		      s->cli->err);

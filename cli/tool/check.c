@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Implements `holdfast config check`, `config diff` and `config apply --offline`. */
 #include "cli/tool/tools.h"
+#include "lib/util/delegation.h"
 
 #include "include/config.h"
 #include "include/config_guests.h"
@@ -312,7 +313,9 @@ static json_t *lines_to_json_array(char *text)
 
 static int print_differences(const struct config *from, const struct config *to)
 {
-	_cleanup_free_ char *text = config_format_differences(from, to);
+	_cleanup_free_ char *text = delegation_is_active()
+					    ? config_format_public_differences(from, to)
+					    : config_format_differences(from, to);
 	json_t *reply;
 	int r;
 

@@ -138,23 +138,34 @@ static void add_changed_address(const struct config *from, const struct config *
 							      "to", after));
 }
 
-/* Lists {group, address, interface} for the floating IPs whose start would fail on a duplicate. */
+static json_t *describe_new_address(const struct config *config, const struct resource_config *r)
+{
+	const struct group_config *group = &config->groups[r->group];
+	json_t *nodes = json_array();
+	char text[INET6_ADDRSTRLEN];
+
+	(void)inet_ntop(r->fip->family, &r->fip->address, text, sizeof text);
+	for (uint8_t i = 0; i < group->n_nodes; i++)
+		(void)json_array_append_new(nodes,
+					    json_string(config->nodes[group->nodes[i]].name));
+	return json_pack("{s:s, s:o, s:s, s:o, s:s}", "group", group->name, "nodes", nodes,
+			 "address", text, "as_written",
+			 r->fip->prefix ? json_sprintf("%s/%u", text, r->fip->prefix)
+					: json_string(text),
+			 "interface", r->fip->interface);
+}
+
+/* Lists the floating IPs whose start would fail on a duplicate. */
 static json_t *list_new_addresses(const struct config *from, const struct config *to)
 {
 	json_t *addresses = json_array();
-	char text[INET6_ADDRSTRLEN];
 
 	for (uint16_t r = 0; r < to->n_resources; r++) {
 		const struct net_fip_config *fip = to->resources[r].fip;
 
 		if (!fip || fip->routed || !fip->check_ms || config_has_address(from, fip))
 			continue;
-		(void)json_array_append_new(
-			addresses,
-			json_pack("{s:s, s:s, s:s}", "group",
-				  to->groups[to->resources[r].group].name, "address",
-				  inet_ntop(fip->family, &fip->address, text, sizeof text),
-				  "interface", fip->interface));
+		(void)json_array_append_new(addresses, describe_new_address(to, &to->resources[r]));
 	}
 	return addresses;
 }

@@ -50,6 +50,7 @@ enum request_queue {
 	QUEUE_CYCLE,	     /* periodic background tasks */
 	QUEUE_PEER_CHECK,    /* checks that commands can be forwarded to each peer */
 	QUEUE_HISTORY,	     /* updates of the history files, which may wait for the disk */
+	QUEUE_PLAN,	     /* dry runs of operations, which inspect all nodes */
 	QUEUE_WAITING,	     /* waiting for the cluster or the client, without a time limit */
 	QUEUE_COUNT_
 };

@@ -20,6 +20,7 @@ int config_collect_values(const struct config *config, enum config_section secti
 			  const void *object, enum key_filter filter, struct key_values *ret)
 {
 	struct config_printer printer = {.config = config,
+					 .hide_secrets = filter == KEYS_PUBLIC,
 					 .out = open_memstream(&ret->text, &ret->size)};
 	const struct config_key *key = NULL;
 

@@ -31,6 +31,7 @@ static inline const char *next_string(const char *text)
 /* Selects the keys to compare. */
 enum key_filter {
 	KEYS_ALL,
+	KEYS_PUBLIC,	   /* All keys, with their values as a viewer sees them. */
 	KEYS_NOT_LIVE,	   /* All keys except those that may change while a resource runs. */
 	KEYS_NEED_RESTART, /* Only the keys whose change requires a restart of the daemon. */
 };

@@ -7,6 +7,7 @@
 struct report {
 	FILE *out;
 	size_t n, dropped;
+	enum key_filter shown; /* KEYS_ALL or KEYS_PUBLIC */
 };
 
 /*
@@ -29,10 +30,11 @@ static bool start_difference_line(struct report *report, enum config_section sec
 	return true;
 }
 
-/* Returns the text to show for the printed `value` of the key `name`. */
+/* Returns the text to show for the key `name`. */
 static const char *hide_secret_value(enum config_section section, const struct config_item *item,
-				     const char *name, const char *value)
+				     const char *name, const struct key_values *shown)
 {
+	const char *value = config_find_value(shown, name);
 	const struct config_key *key = config_key_find(section, item->object, name);
 
 	if (*value && key && key->type->secret)
@@ -44,10 +46,12 @@ static int print_item_differences(const struct config *from, const struct config
 				  enum config_section section, const struct config_item items[2],
 				  struct report *report)
 {
-	_cleanup_values_ struct key_values a = {0}, b = {0};
+	_cleanup_values_ struct key_values a = {0}, b = {0}, shown_a = {0}, shown_b = {0};
 
 	if (config_collect_values(from, section, items[0].object, KEYS_ALL, &a) < 0 ||
-	    config_collect_values(to, section, items[1].object, KEYS_ALL, &b) < 0)
+	    config_collect_values(to, section, items[1].object, KEYS_ALL, &b) < 0 ||
+	    config_collect_values(from, section, items[0].object, report->shown, &shown_a) < 0 ||
+	    config_collect_values(to, section, items[1].object, report->shown, &shown_b) < 0)
 		return -ENOMEM;
 	for_each_value(name, &a)
 	{
@@ -57,14 +61,14 @@ static int print_item_differences(const struct config *from, const struct config
 		    !start_difference_line(report, section, &items[0]))
 			continue;
 		(void)fprintf(report->out, ": %s: %s%s%s\n", name,
-			      hide_secret_value(section, &items[0], name, old),
+			      hide_secret_value(section, &items[0], name, &shown_a),
 			      *new ? " -> " : " removed",
-			      hide_secret_value(section, &items[1], name, new));
+			      hide_secret_value(section, &items[1], name, &shown_b));
 	}
 	for_each_value(name, &b) if (*next_string(name) && !*config_find_value(&a, name) &&
 				     start_difference_line(report, section, &items[1]))(void)
 		fprintf(report->out, ": %s: %s added\n", name,
-			hide_secret_value(section, &items[1], name, next_string(name)));
+			hide_secret_value(section, &items[1], name, &shown_b));
 	return 0;
 }
 
@@ -74,7 +78,7 @@ static int print_added_item(const struct config *to, enum config_section section
 	_cleanup_values_ struct key_values values = {0};
 	const char *separator = ": ";
 
-	if (config_collect_values(to, section, item->object, KEYS_ALL, &values) < 0)
+	if (config_collect_values(to, section, item->object, report->shown, &values) < 0)
 		return -ENOMEM;
 	if (!start_difference_line(report, section, item))
 		return 0;
@@ -87,7 +91,7 @@ static int print_added_item(const struct config *to, enum config_section section
 		    config_is_default_value(key, value))
 			continue;
 		(void)fprintf(report->out, "%s%s = %s", separator, key->name,
-			      hide_secret_value(section, item, key->name, value));
+			      hide_secret_value(section, item, key->name, &values));
 		separator = "; ";
 	}
 	(void)fputc('\n', report->out);
@@ -111,9 +115,10 @@ static int print_section_differences(const struct config *from, const struct con
 	return r;
 }
 
-char *config_format_differences(const struct config *from, const struct config *to)
+static char *format_differences(const struct config *from, const struct config *to,
+				enum key_filter shown)
 {
-	struct report report = {0};
+	struct report report = {.shown = shown};
 	char *text = NULL;
 	size_t size;
 	int r = 0;
@@ -135,4 +140,14 @@ char *config_format_differences(const struct config *from, const struct config *
 		return text;
 	free(text);
 	return NULL;
+}
+
+char *config_format_differences(const struct config *from, const struct config *to)
+{
+	return format_differences(from, to, KEYS_ALL);
+}
+
+char *config_format_public_differences(const struct config *from, const struct config *to)
+{
+	return format_differences(from, to, KEYS_PUBLIC);
 }

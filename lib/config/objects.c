@@ -55,6 +55,7 @@ static const struct {
 	[CONFIG_SITE] = {LIST("site", config, sites, n_sites, site_config)},
 	[CONFIG_PAIR] = {LIST("pair", config, pairs, n_pairs, pair_config)},
 	[CONFIG_ACCOUNT] = {LIST("account", config, accounts, n_accounts, account_config)},
+	[CONFIG_TOKEN] = {LIST("token", config, tokens, n_tokens, token_config)},
 };
 
 void config_store_number(void *field, uint8_t width, uint64_t v)

@@ -404,10 +404,11 @@ static unsigned int parse_all_sections(struct parser *parser, const config_setti
 {
 	static const struct {
 		unsigned int check;
-		const char *keys[8];
+		const char *keys[9];
 	} parts[] = {
 		{CHECK_CLUSTER,
-		 {"cluster", "agent", "storage", "site", "managed", "sites", "accounts", NULL}},
+		 {"cluster", "agent", "storage", "site", "managed", "sites", "accounts", "tokens",
+		  NULL}},
 		{CHECK_NODES, {"quorum_disk", "fencing", "nodes", NULL}},
 		{CHECK_GROUPS, {"volumes", "pairs", "groups", "exclusions", NULL}},
 		{CHECK_MONITORS, {"monitors", NULL}},

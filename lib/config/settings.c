@@ -297,6 +297,21 @@ static bool is_member_name(const char *name)
 	return *name && !name[strspn(name, allowed)];
 }
 
+/* The role may enable the watchdog, but neither disable it nor name its device. */
+static bool is_delegable(const struct config_key *key, const char *value)
+{
+	return key->delegable &&
+	       (key->type != &config_type_watchdog || (value && strcmp(value, "true") == 0));
+}
+
+static int write_target(struct settings_edit *edit, struct settings_target target, const char *name,
+			const char *value)
+{
+	if (edit->is_delegated && !is_delegable(find_key(target, name), value))
+		return settings_need_root(edit, "only root may make this change to %.100s", name);
+	return settings_write(edit, target, name, value);
+}
+
 static int assign_table_key(struct settings_edit *edit, const char *object,
 			    const struct config_assignment *assignment)
 {
@@ -328,7 +343,7 @@ static int assign_table_key(struct settings_edit *edit, const char *object,
 				       settings_get_name(targets.items[1]), key->name);
 	for (size_t i = 0; r >= 0 && i < targets.n; i++)
 		if (targets.items[i].section == first->section)
-			r = settings_write(edit, targets.items[i], name, assignment->value);
+			r = write_target(edit, targets.items[i], name, assignment->value);
 	return r;
 }
 
@@ -433,7 +448,8 @@ int config_settings_edit(const char *text, const struct config_settings_change *
 			 struct config_settings_error *error)
 {
 	const char *object = change->object;
-	struct settings_edit edit = {.text = strdup(text), .error = error};
+	struct settings_edit edit = {
+		.text = strdup(text), .is_delegated = change->is_delegated, .error = error};
 	struct config *before;
 	int r = edit.text ? check_assignments(&edit, change->assignments, change->n)
 			  : settings_refuse(&edit, "out of memory");
@@ -443,12 +459,18 @@ int config_settings_edit(const char *text, const struct config_settings_change *
 	before = TAKE_PTR(edit.config);
 	if (r >= 0)
 		r = reload(&edit, object, false);
+	if (r >= 0 && edit.is_delegated && !edit.object.is_service &&
+	    edit.object.target.section != CONFIG_CLUSTER)
+		r = settings_need_root(&edit, "only root may change %.100s, which is not a service",
+				       object);
 	for (enum edit_pass pass = 0; r >= 0 && pass < PASS_COUNT_; pass++)
 		r = run_pass(&edit, object, pass, change->assignments, change->n);
 	if (r >= 0)
 		r = reload(&edit, object, true);
 	if (r >= 0)
 		r = check_rules(&edit, before);
+	if (r >= 0 && edit.is_delegated)
+		r = settings_check_delegated_edit(&edit, before);
 	if (r >= 0)
 		*ret = TAKE_PTR(edit.text);
 	free(edit.text);
@@ -556,5 +578,46 @@ json_t *config_settings_describe(const struct config *config, const char *object
 	list = json_array();
 	json_object_foreach (keys, key_name, entry)
 		(void)json_array_append(list, entry);
+	return list;
+}
+
+/* Returns whether the entry of config_settings_describe() is a shortcut or a delegable key. */
+static bool describes_delegable_key(const struct config *config,
+				    const struct settings_object *object, const char *name)
+{
+	static struct target_list targets;
+
+	if (find_shortcut(object, name))
+		return true;
+	list_targets(config, object, &targets);
+	name = select_targets(&targets, name);
+	return targets.n > 0 && find_key(targets.items[0], name)->delegable;
+}
+
+json_t *config_settings_describe_delegable(const struct config *config, const char *object,
+					   struct config_settings_error *error)
+{
+	json_auto_t *all = config_settings_describe(config, object, error);
+	struct settings_object found;
+	json_t *list, *entry;
+	size_t i;
+
+	if (!all || find_object(config, object, &found, error) < 0)
+		return NULL;
+	list = json_array();
+	json_array_foreach (all, i, entry) {
+		const char *key = json_string_value(json_object_get(entry, "key"));
+		const char *value = json_string_value(json_object_get(entry, "value"));
+		_cleanup_free_ char *shown = NULL;
+
+		if (!key || !describes_delegable_key(config, &found, key))
+			continue;
+		if (strcmp(key, settings_check_key.name) == 0 && strncmp(value, "http", 4) == 0 &&
+		    strstr(value, "://")) {
+			shown = config_hide_url_path(value);
+			(void)json_object_set_new(entry, "value", json_string(shown ?: ""));
+		}
+		(void)json_array_append(list, entry);
+	}
 	return list;
 }

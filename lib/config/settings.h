@@ -26,6 +26,8 @@ struct settings_edit {
 	/* The newest version of `text` that could be parsed. `object` refers to it. */
 	struct config *config;
 	struct settings_object object;
+	bool is_delegated;
+	char replaced_check[NAME_SIZE]; /* the monitor that the key `check` has written, or "" */
 	struct config_settings_error *error;
 };
 
@@ -34,6 +36,8 @@ struct settings_edit {
 /* ---- settings_text.c ---- */
 
 #define settings_refuse(edit, ...) settings_set_error((edit)->error, "InvalidSetting", __VA_ARGS__)
+/* Refuses a delegated edit. */
+#define settings_need_root(edit, ...) settings_set_error((edit)->error, "NeedsRoot", __VA_ARGS__)
 _must_check_ int settings_set_error(struct config_settings_error *error, const char *name,
 				    const char *format, ...) __attribute__((format(printf, 3, 4)));
 /* Makes `text`, which may be NULL after a failed edit, the new text, and takes ownership of it. */
@@ -67,6 +71,12 @@ char *settings_list_join(const struct settings_list *list);
 void settings_list_done(struct settings_list *list);
 #define _cleanup_list_ _cleanup_(settings_list_done)
 
+/* ---- settings_delegated.c ---- */
+
+/* edit->config is the result of the edit. */
+_must_check_ int settings_check_delegated_edit(struct settings_edit *edit,
+					       const struct config *before);
+
 /* ---- settings_shortcuts.c, settings_address.c, settings_check.c ---- */
 
 /* A key of a service that stands for several edits. */
@@ -81,5 +91,8 @@ struct settings_shortcut {
 /* The last entry is NULL. */
 extern const struct settings_shortcut *const settings_shortcuts[];
 extern const struct settings_shortcut settings_address_key, settings_check_key;
+
+/* Returns whether the host of `url`, which contains "://", is a floating IP of the service. */
+bool settings_url_has_own_address(const struct settings_edit *edit, const char *url);
 
 #endif

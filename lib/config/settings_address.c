@@ -52,7 +52,7 @@ static bool is_same_host(const struct net_fip_config *fip, const char *text, siz
 
 /* ---- the checks ---- */
 
-/* Returns the host in a valid URL. *ret_n is its length, which includes any brackets. */
+/* `url` must contain "://". *ret_n is the length of the host, which includes any brackets. */
 static const char *find_url_host(const char *url, size_t *ret_n)
 {
 	const char *host = strstr(url, "://") + strlen("://");
@@ -61,15 +61,28 @@ static const char *find_url_host(const char *url, size_t *ret_n)
 	return host;
 }
 
+static bool is_url_host(const struct net_fip_config *fip, const char *url)
+{
+	size_t n;
+	const char *host = find_url_host(url, &n);
+
+	return *host == '[' ? is_same_host(fip, host + 1, n - 2) : is_same_host(fip, host, n);
+}
+
 static bool connects_to(const struct monitor_config *m, const struct net_fip_config *fip)
 {
-	const char *host;
-	size_t n;
+	if (m->url)
+		return is_url_host(fip, m->url);
+	return m->address && is_same_host(fip, m->address, strlen(m->address));
+}
 
-	if (!m->url)
-		return m->address && is_same_host(fip, m->address, strlen(m->address));
-	host = find_url_host(m->url, &n);
-	return *host == '[' ? is_same_host(fip, host + 1, n - 2) : is_same_host(fip, host, n);
+bool settings_url_has_own_address(const struct settings_edit *edit, const char *url)
+{
+	for (uint16_t r = 0; r < edit->config->n_resources; r++)
+		if (is_address_of(edit->config, &edit->object.service, r) &&
+		    is_url_host(edit->config->resources[r].fip, url))
+			return true;
+	return false;
 }
 
 static int redirect_monitor(struct settings_edit *edit, const struct monitor_config *m,

@@ -121,6 +121,13 @@ static int parse_check(struct settings_edit *edit, const char *value,
 	uint64_t port;
 	char word[32];
 
+	if (edit->is_delegated && *value == '/')
+		return settings_need_root(edit, "only root may choose a program as a check");
+	if (edit->is_delegated && strstr(value, "://") &&
+	    !settings_url_has_own_address(edit, value))
+		return settings_need_root(
+			edit, "only root may choose a URL whose host is not an address of %s",
+			edit->object.service.name);
 	if (*value == '/') {
 		*ret = (struct check){.type = MONITOR_SCRIPT, .keys = {{"command", value}}};
 		return 0;
@@ -226,6 +233,7 @@ static int set_check(struct settings_edit *edit, const char *value)
 		(void)name_check(edit->config, &edit->object.service, next.name);
 	if (!old && config_find_monitor(edit->config, next.name) >= 0)
 		return settings_refuse(edit, "another monitor is called %s already", next.name);
+	memcpy(edit->replaced_check, next.name, sizeof next.name);
 	r = old ? remove_type_keys(edit, old, check.type)
 		: add_monitor(edit, next.name, check.type);
 	for (size_t i = 0; r >= 0 && i < 3 && check.keys[i].key; i++)

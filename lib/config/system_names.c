@@ -5,6 +5,8 @@
  */
 #include "lib/config/internal.h"
 
+#include "lib/util/unit_name.h"
+
 #include <errno.h>
 #include <limits.h>
 #include <string.h>
@@ -103,6 +105,19 @@ static int parse_unit_name(const struct config_slot *slot, const char *text,
 	return r < 0 ? r : config_set_text(slot, text);
 }
 
+/* As on the command line, a name without a type is that of a service. */
+static int parse_unit_list_item(const struct config_slot *slot, const char *text,
+				struct config_errmsg *errmsg)
+{
+	char unit[UNIT_NAME_SIZE];
+	int r;
+
+	if (!unit_name_complete(text, unit))
+		return config_set_errmsg(errmsg, "\"%.100s\" is not the name of a unit", text);
+	r = check_unit_name(unit, SUFFIXES_STARTABLE, errmsg);
+	return r < 0 ? r : config_append_string(slot, unit);
+}
+
 /* ---- programs ---- */
 
 static int parse_process_name(const struct config_slot *slot, const char *text,
@@ -164,6 +179,8 @@ TYPE(interface_name, STRING("a name in quotes"), .parse = parse_interface,
 TYPE(interfaces, STRINGS("a list of interface names, such as [ \"eth1\", \"eth2\" ]"),
      .parse = parse_interface, STRING_VECTOR);
 TYPE(unit, STRING("the name of a unit in quotes"), .parse = parse_unit_name, TEXT);
+TYPE(units, STRINGS("a list of unit names in quotes"), .parse = parse_unit_list_item,
+     STRING_VECTOR);
 TYPE(unit_watched, STRING("the name of a unit in quotes"), .parse = parse_unit_name, TEXT);
 TYPE(process, STRING("a name in quotes"), .parse = parse_process_name, TEXT);
 TYPE(fence_agent, STRING("the name of a fence agent in quotes"), .parse = parse_fence_agent, TEXT);

@@ -599,6 +599,7 @@ TYPE(failback, WORD(1, "manual", "auto"));
 TYPE(kernel_support, WORD(1, "auto", "off"));
 TYPE(group_site, WORD(1, "any", "active"));
 TYPE(pair_mode, WORD(1, "Sync", "Async", "SnapshotsOnly"));
+TYPE(token_role, WORD(1, "view", "operate", "configure"));
 TYPE(fence_action, WORD(1, "reboot", "off"));
 TYPE(cuts, WORD(1, "power", "storage"));
 TYPE(timing, WORD(1, "always", "active"));

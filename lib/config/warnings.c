@@ -35,6 +35,7 @@ bool config_get_key_table(size_t i, struct config_keys *ret)
 		[CONFIG_SITE] = "sites",
 		[CONFIG_PAIR] = "pairs",
 		[CONFIG_ACCOUNT] = "accounts",
+		[CONFIG_TOKEN] = "tokens",
 	};
 	size_t n = 0;
 

@@ -402,7 +402,12 @@ DEFINE_TABLE_APPENDER(
 	[JOB_PAIR_COMPLETE] = "pairing volume",
 	[JOB_PAIR_MODIFY] = "changing the replication settings of volume",
 	[JOB_PAIR_SWITCH] = "switching over volume", [JOB_PAIR_REMOVE] = "unpairing volume",
-	[JOB_VOLUME_MOVE] = "moving a replica of volume")
+	[JOB_VOLUME_MOVE] = "moving a replica of volume", [JOB_SERVICE_ADD] = "adding service",
+	[JOB_SERVICE_REMOVE] = "removing service",
+	[JOB_SERVICE_SYNC] = "copying the files of service",
+	[JOB_SERVICE_RESTART] = "restarting service", [JOB_SET] = "changing the settings of",
+	[JOB_GROUP_START] = "starting group", [JOB_DRILL] = "testing the failover of",
+	[JOB_VOLUME_RESIZE] = "growing volume")
 
 /*
  * Appends a sentence about an unmet prerequisite. The wording depends on whether the problem

@@ -15,7 +15,7 @@
 
 int program_find_executable(const char *name, char ret[PATH_MAX])
 {
-	static const char *const dirs[] = {"", "../libexec/holdfast/", "../bin/"};
+	static const char *const dirs[] = {"", "../libexec/holdfast/", "../bin/", "../../bin/"};
 	char self[PATH_MAX] = "", path[PATH_MAX];
 	int r = -ENOENT;
 	char *slash;

@@ -3,6 +3,7 @@
 #include "lib/varlink/internal.h"
 #include "include/status.h"
 #include "lib/util/clock.h"
+#include "lib/util/delegation.h"
 #include "lib/util/dry_run.h"
 #include "lib/util/quote.h"
 
@@ -162,6 +163,7 @@ static bool is_allowed_in_dry_run(const char *method, const json_t *parameters)
 		{.method = "StorageCheck"},
 		{.method = "VolumeList"},
 		{"UnitStep", "step", "resolve"},
+		{"UnitStep", "step", "query-address"},
 		{"UnitStep", "step", "inspect"},
 		{"UnitStep", "step", "find-data"},
 		{"UnitStep", "step", "survey-files"},
@@ -268,7 +270,8 @@ static int receive_message(struct varlink_client *client, ha_time deadline, json
 			return r;
 	}
 	text = client->in.data + client->in.start;
-	if (client->hides_output && !(text = public = quote_hide_in_json(text)))
+	if ((client->hides_output || delegation_is_active()) &&
+	    !(text = public = quote_hide_in_json(text)))
 		return -ENOMEM;
 	message = json_loads(text, JSON_REJECT_DUPLICATES, NULL);
 	varlink_buffer_consume(&client->in, n);

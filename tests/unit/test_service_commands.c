@@ -131,6 +131,11 @@ FAKE(char *, config_fetch_text)(struct cli *)
 	return strdup(config_text);
 }
 
+FAKE(char *, config_fetch_text_to_edit)(struct cli *)
+{
+	return strdup(config_text);
+}
+
 FAKE(bool, service_is_config_active)(struct cli *, const char *expected)
 {
 	return strcmp(config_text, expected) == 0 &&

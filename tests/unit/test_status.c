@@ -18,27 +18,17 @@ static const struct {
 	const char *type;
 	const struct status_field *fields;
 } objects[] = {
-	{"Status", fields_of_cluster},
-	{"Verdict", fields_of_verdict},
-	{"Problem", fields_of_problem},
-	{"View", fields_of_view},
-	{"Node", fields_of_node},
-	{"Link", fields_of_link},
-	{"Group", fields_of_group},
-	{"Resource", fields_of_resource},
-	{"Monitor", fields_of_monitor},
-	{"MonitorStatistics", fields_of_statistics},
-	{"Exclusion", fields_of_exclusion},
-	{"Service", fields_of_service},
-	{"Volume", fields_of_volume},
-	{"Replica", fields_of_replica},
-	{"Pair", fields_of_pair},
-	{"Job", fields_of_job},
-	{"QuorumDisk", fields_of_quorum_disk},
-	{"Fencing", fields_of_fencing},
-	{"Watchdog", fields_of_watchdog},
-	{"Ebpf", fields_of_ebpf},
-	{"Counters", fields_of_counters},
+	{"Status", fields_of_cluster},	    {"Verdict", fields_of_verdict},
+	{"Problem", fields_of_problem},	    {"View", fields_of_view},
+	{"Node", fields_of_node},	    {"Link", fields_of_link},
+	{"Group", fields_of_group},	    {"Resource", fields_of_resource},
+	{"Monitor", fields_of_monitor},	    {"MonitorStatistics", fields_of_statistics},
+	{"Exclusion", fields_of_exclusion}, {"Service", fields_of_service},
+	{"Volume", fields_of_volume},	    {"Replica", fields_of_replica},
+	{"Pair", fields_of_pair},	    {"Job", fields_of_job},
+	{"Token", fields_of_token},	    {"QuorumDisk", fields_of_quorum_disk},
+	{"Fencing", fields_of_fencing},	    {"Watchdog", fields_of_watchdog},
+	{"Ebpf", fields_of_ebpf},	    {"Counters", fields_of_counters},
 };
 
 /* Returns the varlink type of the field, or NULL if any type is allowed. */

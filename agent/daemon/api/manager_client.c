@@ -33,6 +33,8 @@
 #define ATTEMPTS_MAX	     6
 /* the maximum number of client jobs, which needs a limit because jobs outlive their clients */
 #define CLIENT_JOBS_MAX 32
+/* Only administrators get the last of these, so that they can always revoke a token. */
+#define RESERVED_JOBS 2
 
 /*
  * The limits of each queue: the number of concurrent requests, and the longest time between two
@@ -51,6 +53,7 @@ static const struct {
 	[QUEUE_CYCLE] = {1, PROGRESS_TIMEOUT_US},
 	[QUEUE_PEER_CHECK] = {1, 250 * USEC_PER_SEC},
 	[QUEUE_HISTORY] = {1, 600 * USEC_PER_SEC},
+	[QUEUE_PLAN] = {2, 600 * USEC_PER_SEC},
 };
 
 struct queued_request {
@@ -478,14 +481,15 @@ ha_time manager_deadline(const struct manager *m)
 
 /* ---- submitting requests ---- */
 
-static unsigned int count_client_jobs(const struct manager *m)
+static bool has_space_for_job(const struct manager *m, const struct varlink_call *call)
 {
+	bool is_admin = varlink_call_access(call) >= VARLINK_ACCESS_ADMIN;
 	const struct queued_request *queued;
 	unsigned int n = 0;
 
 	TAILQ_FOREACH (queued, &m->requests, link)
 		n += queued->is_job && !queued->internal;
-	return n;
+	return n < CLIENT_JOBS_MAX - (is_admin ? 0 : RESERVED_JOBS);
 }
 
 bool manager_is_changing_config(const struct manager *m)
@@ -539,8 +543,7 @@ void manager_validate_call(struct manager *m, struct varlink_call *call,
 		parameters ? json_dumps(parameters, JSON_COMPACT) : strdup("{}");
 	bool is_job = request->queue == QUEUE_JOB && !request->command.kind;
 	bool fits = text && strlen(text) <= VARLINK_MESSAGE_MAX;
-	bool has_space = fits && m->program[0] &&
-			 (!is_job || !call || count_client_jobs(m) < CLIENT_JOBS_MAX);
+	bool has_space = fits && m->program[0] && (!is_job || !call || has_space_for_job(m, call));
 	struct queued_request *queued = has_space ? calloc(1, sizeof *queued) : NULL;
 
 	if (!queued) {

@@ -115,6 +115,24 @@ static void method_log_message(struct varlink_call *call, json_t *parameters, vo
 	api->ctx->run_iteration(api->ctx);
 }
 
+static void method_drill_record(struct varlink_call *call, json_t *parameters, void *userdata)
+{
+	struct api *api = userdata;
+	struct event event = context_make_event(api->ctx, field_get_bool(parameters, "passed")
+								  ? EVENT_DRILL_PASSED
+								  : EVENT_DRILL_FAILED);
+	int group = api_get_object_param(api->ctx->config, call, parameters, "group");
+
+	if (group < 0 || !api_get_number_param(call, parameters, "outage_us", 0, &event.arg[0]))
+		return;
+	event.group = (uint16_t)group;
+	utf8_format(event.text, sizeof event.text, "reported by %s",
+		    varlink_call_format_requester(call, (char[VARLINK_REQUESTER_SIZE]){}));
+	api->ctx->log_event(api->ctx, &event);
+	varlink_reply(call, NULL);
+	api->ctx->run_iteration(api->ctx);
+}
+
 /* ---- method table ---- */
 
 static const struct varlink_method methods[] = {
@@ -214,6 +232,15 @@ static const struct varlink_method methods[] = {
 	{METHOD("AccountAdd"), VARLINK_ACCESS_OPERATE, forward_job_request},
 	{METHOD("AccountRemove"), VARLINK_ACCESS_OPERATE, forward_job_request},
 	{METHOD("AccountList"), VARLINK_ACCESS_VIEW, forward_short_query},
+	{METHOD("OperationPlan"), VARLINK_ACCESS_OPERATE, forward_job_request},
+	{METHOD("OperationStart"), VARLINK_ACCESS_OPERATE, forward_job_request},
+	{METHOD("OperationGet"), VARLINK_ACCESS_VIEW, forward_short_query},
+	{METHOD("GetKeys"), VARLINK_ACCESS_VIEW, forward_long_query},
+	{METHOD("UnitList"), VARLINK_ACCESS_OPERATE, forward_long_query},
+	{METHOD("DrillRecord"), VARLINK_ACCESS_OPERATE, method_drill_record},
+	{METHOD("TokenCreate"), VARLINK_ACCESS_ADMIN, forward_job_request},
+	{METHOD("TokenRevoke"), VARLINK_ACCESS_ADMIN, forward_job_request},
+	{METHOD("TokenList"), VARLINK_ACCESS_VIEW, forward_short_query},
 	{METHOD("DatabaseStep"), VARLINK_ACCESS_ADMIN, method_database_step},
 	{METHOD("UnitStep"), VARLINK_ACCESS_ADMIN, method_unit_step},
 	{METHOD("MonitorTry"), VARLINK_ACCESS_ADMIN, method_monitor_try},

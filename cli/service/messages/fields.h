@@ -150,6 +150,8 @@ END
 
 MESSAGE(address_answer)
 FIELD(address_answer, FLAG, in_use) /* Another machine has answered. */
+FIELD(address_answer, FLAG, is_own) /* The node itself has the address. */
+FIELD(address_answer, NUMBER, prefix) /* of the node's subnet that contains it, or 0 */
 END
 
 /* "find-check" */

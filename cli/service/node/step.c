@@ -9,6 +9,8 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <ifaddrs.h>
+#include <net/if.h>
 #include <string.h>
 
 #define JOURNAL_TIMEOUT_US (10 * USEC_PER_SEC)
@@ -258,21 +260,52 @@ static json_t *describe_timer(const struct step_call *call)
 	return json_pack("{s:I}", "stamp_us", (json_int_t)timer_read_stamp_us(call->unit));
 }
 
+static const uint8_t *get_address_bytes(const struct sockaddr *address)
+{
+	if (address->sa_family == AF_INET)
+		return (const uint8_t *)&((const struct sockaddr_in *)address)->sin_addr;
+	return (const uint8_t *)&((const struct sockaddr_in6 *)address)->sin6_addr;
+}
+
+static void compare_with_interface(const struct net_fip_config *fip, const struct ifaddrs *own,
+				   struct address_answer *answer)
+{
+	const uint8_t *wanted = (const uint8_t *)&fip->address;
+	const uint8_t *bytes = get_address_bytes(own->ifa_addr);
+	const uint8_t *mask = get_address_bytes(own->ifa_netmask);
+	size_t size = fip->family == AF_INET ? sizeof fip->address.v4 : sizeof fip->address.v6;
+	json_int_t prefix = 0;
+
+	answer->is_own |= memcmp(wanted, bytes, size) == 0;
+	for (size_t i = 0; i < size; i++) {
+		if ((wanted[i] ^ bytes[i]) & mask[i])
+			return;
+		prefix += __builtin_popcount(mask[i]);
+	}
+	if (!(own->ifa_flags & IFF_LOOPBACK) && prefix > answer->prefix)
+		answer->prefix = prefix;
+}
+
 static json_t *query_address(const struct step_call *call)
 {
 	const struct address_query query = message_decode(address_query, call->input);
 	struct net_fip_config fip = {.family = strchr(query.address, ':') ? AF_INET6 : AF_INET};
 	struct net_fip_location location;
+	struct address_answer answer = {};
 	struct net *net = NULL;
-	bool in_use;
+	struct ifaddrs *all;
 
-	if (inet_pton(fip.family, query.address, &fip.address) != 1)
+	if (inet_pton(fip.family, query.address, &fip.address) != 1 || getifaddrs(&all) < 0)
 		return NULL;
+	for (const struct ifaddrs *own = all; own; own = own->ifa_next)
+		if (own->ifa_addr && own->ifa_netmask && own->ifa_addr->sa_family == fip.family)
+			compare_with_interface(&fip, own, &answer);
+	freeifaddrs(all);
 	(void)snprintf(fip.interface, sizeof fip.interface, "%s", query.interface);
-	in_use = net_new(&net) >= 0 && net_fip_locate(net, &fip, &location) >= 0 &&
-		 net_query_neighbour(location.interface, fip.family, &fip.address) > 0;
+	answer.in_use = net_new(&net) >= 0 && net_fip_locate(net, &fip, &location) >= 0 &&
+			net_query_neighbour(location.interface, fip.family, &fip.address) > 0;
 	(void)net_free(net);
-	return message_json(address_answer, .in_use = in_use);
+	return message_encode(address_answer, &answer);
 }
 
 /* Returns NULL if the step or its input is invalid. */
