@@ -503,9 +503,12 @@ bool auth_authenticate_request(struct authenticator *auth, struct request *r)
 {
 	struct client_source source = client_source_from_address(&r->connection->address);
 	struct credentials c = {0};
+	const char *header = get_authorization_header(r);
 	struct login_digest d;
 
-	if (parse_credentials(auth, get_authorization_header(r), &c)) {
+	if (api_token_is_in_header(header)) {
+		api_token_authenticate(r, header);
+	} else if (parse_credentials(auth, header, &c)) {
 		compute_source_hmac(auth, &source, c.text.data, c.text.size, &d);
 		r->login = lookup_cached_login(auth, r, &c, &d);
 		if (!r->login)
@@ -517,6 +520,32 @@ bool auth_authenticate_request(struct authenticator *auth, struct request *r)
 	if (!r->login && r->failure.kind == FAILURE_NONE)
 		(void)failure_set(&r->failure, FAILURE_LOGIN, "%s", "");
 	return r->login;
+}
+
+bool auth_check_permission(struct request *r, enum permission needed)
+{
+	static const struct {
+		uint32_t bit;
+		const char *groups, *role;
+	} rights[] = {
+		[PERMISSION_NONE] = {LOGIN_MAY_READ, "read_groups", "view"},
+		[PERMISSION_READ] = {LOGIN_MAY_READ, "read_groups", "view"},
+		[PERMISSION_OPERATE] = {LOGIN_MAY_OPERATE, "operate_groups", "operate"},
+		[PERMISSION_CONFIGURE] = {LOGIN_MAY_CONFIGURE, "configure_groups", "configure"}};
+
+	if (r->login & rights[needed].bit)
+		return true;
+	if (needed >= PERMISSION_OPERATE && rest_config_is_read_only(r->gateway->config))
+		(void)failure_set(&r->failure, FAILURE_RIGHT,
+				  "this API server is read-only, because operate_groups is empty");
+	else if (api_token_is_in_header(get_authorization_header(r)))
+		(void)failure_set(&r->failure, FAILURE_RIGHT,
+				  "this token does not have the role %s", rights[needed].role);
+	else
+		(void)failure_set(&r->failure, FAILURE_RIGHT,
+				  "this user is not a member of any group in %s",
+				  rights[needed].groups);
+	return false;
 }
 
 /* ---- Creation and cleanup ---- */

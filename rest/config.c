@@ -135,6 +135,8 @@ static const struct config_key keys[] = {
 	 .default_value = "holdfast-view holdfast"},
 	{KEY("operate_groups", groups), FIELD(operate_groups), .max = 16,
 	 .default_value = "holdfast"},
+	{KEY("configure_groups", groups), FIELD(configure_groups), .max = 16,
+	 .default_value = "holdfast-configure"},
 	{KEY("anonymous_role", role), FIELD(anonymous_role), .default_value = "info"},
 	{KEY("connections", number32), FIELD(connections), .min = 1, .max = 4096,
 	 .default_value = "64"},

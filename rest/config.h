@@ -32,10 +32,10 @@ struct rest_config {
 	/* Minor number of the API version to serve; the default "1.3" is stored as 3. */
 	uint32_t api_version;
 	/*
-	 * Unix groups whose members may read or operate the cluster. Each list is NULL-terminated,
-	 * or NULL if it is empty.
+	 * Unix groups whose members may read, operate or configure the cluster. Each list is
+	 * NULL-terminated, or NULL if it is empty.
 	 */
-	char **read_groups, **operate_groups;
+	char **read_groups, **operate_groups, **configure_groups;
 	uint32_t anonymous_role; /* The enum rest_role of clients that do not log in. */
 	uint32_t connections;	 /* Maximum number of authenticated connections; default 64. */
 	/* Number of wrong passwords that cause a lockout; default 5. 0 disables the lockout. */
@@ -59,6 +59,12 @@ struct rest_config {
 	 */
 	char *storage_id;
 };
+
+/* Without operate_groups, no user and no token may change anything. */
+static inline bool rest_config_is_read_only(const struct rest_config *config)
+{
+	return !config->operate_groups;
+}
 
 /*
  * Reads the file. If `path` is REST_CONFIG_PATH and does not exist, the defaults apply. Returns

@@ -118,11 +118,7 @@ void rest_run_operation(struct request *r)
 
 bool rest_check_may_operate(struct request *r)
 {
-	if (r->login & LOGIN_MAY_OPERATE)
-		return true;
-	(void)failure_set(&r->failure, FAILURE_RIGHT,
-			  "this user is not a member of any group in operate_groups");
-	return false;
+	return auth_check_permission(r, PERMISSION_OPERATE);
 }
 
 /*

@@ -121,6 +121,7 @@ void gateway_cleanup(struct gateway *g)
 		g->accept[i] = sd_event_source_disable_unref(g->accept[i]);
 	http_stop_daemons(g);
 	g->auth = auth_free(g->auth);
+	json_decref(g->tokens.list);
 	live_cleanup(&g->live);
 	status_cache_wait_for_refresh(&g->status);
 	status_cache_cleanup(&g->status);

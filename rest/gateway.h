@@ -10,11 +10,13 @@
  *   rest/auth.c  authenticates clients
  *   rest/listener.c      accepts connections
  *   rest/status_cache.c    caches the agent's status
+ *   rest/api_token.c   checks API tokens
  *   rest/execute.c     executes operations
  *   rest/event_stream.c    streams events
  *   rest/live.c      streams status changes
  *   rest/simulate.c   runs simulations
  *   rest/support.c    serves the configuration and the report
+ *   rest/services.c  serves services, their operations and jobs
  *   rest/web_ui.c      serves the web UI
  *   rest/compat_bridge.c, rest/federation.c  serve the APIs of other products
  *   rest/request.c     handles a request from its headers to its reply
@@ -271,6 +273,8 @@ struct authenticator *auth_free(struct authenticator *auth);
  * sets r->failure.
  */
 bool auth_authenticate_request(struct authenticator *auth, struct request *r);
+/* Returns true if the authenticated client has the permission; otherwise sets r->failure. */
+bool auth_check_permission(struct request *r, enum permission needed);
 /*
  * Makes auth_authenticate_request() authenticate this request with the token `login`, from
  * auth_create_token(), instead of the Authorization header.
@@ -287,6 +291,19 @@ _must_check_ int auth_create_token(const struct request *r, uint64_t until_s,
 				   char ret[TOKEN_TEXT_SIZE]);
 /* Returns the request's user name, sanitized for logging. */
 char *auth_format_user_name(const struct request *r, char user[AUTH_USER_SIZE]);
+
+/* ---- api_token.c ---- */
+
+/* The reply of TokenList, and the configuration to which it belongs. */
+struct api_token_cache {
+	json_t *list;
+	char config_hash[32];
+};
+
+/* `header` is the value of the Authorization header, or NULL. */
+bool api_token_is_in_header(const char *header);
+/* Sets r->login and r->user if the token is valid, or r->failure if that is unknown. May block. */
+void api_token_authenticate(struct request *r, const char *header);
 
 /* ---- agent_client.c ---- */
 
@@ -463,6 +480,13 @@ void rest_handle_config(struct request *r);
 /* Returns the archive of `holdfast report`, or NULL with r->failure set. Blocks. */
 struct MHD_Response *rest_handle_report(struct request *r);
 
+/* ---- services.c ---- */
+
+/* Handles a GET. Returns a response, or NULL with r->failure or r->result set. Blocks. */
+struct MHD_Response *rest_get_services_or_jobs(struct request *r);
+/* Plans or starts r->route.operation. r->result may be set together with r->failure. Blocks. */
+void rest_run_service_operation(struct request *r);
+
 /* ---- gateway.c ---- */
 
 struct gateway {
@@ -488,6 +512,7 @@ struct gateway {
 	struct authenticator *auth;
 	struct status_cache status;
 	struct site_role_cache roles;
+	struct api_token_cache tokens;
 	bool creating_report;
 	struct live live;
 	struct metrics_gateway counters;

@@ -10,9 +10,13 @@
 #include <security/pam_appl.h>
 #include <string.h>
 
-static const uint32_t outcomes[] = {0, LOGIN_PASSWORD_OK, LOGIN_PASSWORD_OK | LOGIN_MAY_READ,
+static const uint32_t outcomes[] = {0,
+				    LOGIN_PASSWORD_OK,
+				    LOGIN_PASSWORD_OK | LOGIN_MAY_READ,
 				    LOGIN_PASSWORD_OK | LOGIN_MAY_READ | LOGIN_MAY_OPERATE,
-				    LOGIN_NO_USER};
+				    LOGIN_NO_USER,
+				    LOGIN_PASSWORD_OK | LOGIN_MAY_READ | LOGIN_MAY_OPERATE |
+					    LOGIN_MAY_CONFIGURE};
 #define OUTCOMES (sizeof outcomes / sizeof *outcomes)
 
 /*
@@ -160,6 +164,10 @@ static uint32_t get_user_permissions(const struct rest_config *config, pam_handl
 	if (getgrouplist(account->pw_name, account->pw_gid, gids, &n) < 0)
 		/* The user has more groups than the buffer holds; use the groups that fit. */
 		n = sizeof gids / sizeof *gids;
+	if (is_in_any_group(config->configure_groups, gids, n))
+		return rest_config_is_read_only(config)
+			       ? LOGIN_MAY_READ
+			       : LOGIN_MAY_READ | LOGIN_MAY_OPERATE | LOGIN_MAY_CONFIGURE;
 	if (is_in_any_group(config->operate_groups, gids, n))
 		return LOGIN_MAY_READ | LOGIN_MAY_OPERATE;
 	return is_in_any_group(config->read_groups, gids, n) ? LOGIN_MAY_READ : 0;

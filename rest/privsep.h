@@ -26,8 +26,9 @@ enum login_result_bits {
 	/* The account is usable and belongs to one of the read_groups or operate_groups. */
 	LOGIN_MAY_READ = 2,
 	LOGIN_MAY_OPERATE = 4,
-	LOGIN_UNKNOWN = 8,  /* PAM failed or timed out. */
-	LOGIN_NO_USER = 16, /* The user is currently unknown to this system. */
+	LOGIN_UNKNOWN = 8,	  /* PAM failed or timed out. */
+	LOGIN_NO_USER = 16,	  /* The user is currently unknown to this system. */
+	LOGIN_MAY_CONFIGURE = 32, /* The account belongs to one of the configure_groups. */
 };
 
 struct login_reply {

@@ -83,7 +83,8 @@ static enum MHD_Result reply_with_result_object(struct request *r)
 	if (r->compat_api)
 		return queue_response(r, r->compat_api->reply(r));
 	json = json_pack("{s:o}", "result", failure_to_result_json(&r->failure, r->post));
-	if (json && r->failure.kind != FAILURE_NONE && r->login && r->routed) {
+	if (json && r->failure.kind != FAILURE_NONE && r->login && r->routed &&
+	    r->route.endpoint != ENDPOINT_OPERATION) {
 		json_decref(r->result);
 		r->result = rest_build_empty_fields_for_error(&r->route,
 							      r->gateway->config->api_version);
@@ -149,7 +150,10 @@ static enum MHD_Result reply_openapi(struct request *r)
 
 static enum MHD_Result handle_post_operation(struct request *r)
 {
-	rest_run_operation(r);
+	if (r->route.endpoint == ENDPOINT_OPERATION)
+		rest_run_service_operation(r);
+	else
+		rest_run_operation(r);
 	rest_log_operation(r, r->path);
 	return reply_with_result_object(r);
 }
@@ -299,28 +303,23 @@ static enum MHD_Result dispatch_request(struct request *r)
 	r->connection->deadline = HA_TIME_NEVER; /* The operations below have their own timeouts. */
 	if (r->compat_api)
 		return queue_response(r, r->compat_api->reply(r));
-	if (endpoint >= ENDPOINT_CLUSTER_START)
+	if (endpoint >= ENDPOINT_OPERATION)
 		return handle_post_operation(r);
 	if (endpoint == ENDPOINT_OPENAPI)
 		return reply_openapi(r);
 	if (endpoint < ENDPOINT_EVENTS)
 		return reply_from_cached_status(r);
-	response = handle_uncached_get(r);
+	response = endpoint >= ENDPOINT_SERVICES ? rest_get_services_or_jobs(r)
+						 : handle_uncached_get(r);
 	return response ? queue_response(r, response) : reply_with_result_object(r);
 }
 
 static void check_permission(struct request *r)
 {
-	uint32_t needed = r->route.right == PERMISSION_OPERATE ? LOGIN_MAY_OPERATE : LOGIN_MAY_READ;
-
-	if (!r->routed)
+	if (r->routed)
+		(void)auth_check_permission(r, r->route.right);
+	else
 		r->failure = r->route_failure;
-	else if (!(r->login & needed))
-		(void)failure_set(
-			&r->failure, FAILURE_RIGHT,
-			r->route.right == PERMISSION_OPERATE
-				? "this user is not a member of any group in operate_groups"
-				: "this user is not a member of any group in read_groups");
 }
 
 static void set_body_too_large(struct request *r)
@@ -360,7 +359,7 @@ static void authenticate_and_authorize(struct request *r)
 		return;
 	}
 	check_permission(r);
-	if (r->failure.kind == FAILURE_RIGHT && r->route.right == PERMISSION_OPERATE)
+	if (r->failure.kind == FAILURE_RIGHT && r->route.right >= PERMISSION_OPERATE)
 		rest_log_operation(r, r->path);
 }
 

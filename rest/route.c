@@ -3,6 +3,7 @@
 #include "rest/route.h"
 
 #include "lib/util/parse.h"
+#include "lib/util/unit_name.h"
 
 #include <string.h>
 
@@ -37,6 +38,14 @@ static const struct endpoint_row {
 	{ENDPOINT_CONFIG, "GET", API "config", 0, PERMISSION_READ},
 	{ENDPOINT_REPORT, "GET", API "report", 0, PERMISSION_OPERATE},
 	{ENDPOINT_LOGIN, "GET", API "login", 0, PERMISSION_READ},
+	{ENDPOINT_SERVICES, "GET", API "services", 0, PERMISSION_READ},
+	{ENDPOINT_SERVICES, "GET", API "services/*", 0, PERMISSION_READ},
+	{ENDPOINT_SERVICE_SETTINGS, "GET", API "services/*/settings", 0, PERMISSION_READ},
+	{ENDPOINT_CLUSTER_SETTINGS, "GET", API "cluster/settings", 0, PERMISSION_READ},
+	{ENDPOINT_UNITS, "GET", API "units", 0, PERMISSION_OPERATE},
+	{ENDPOINT_AVAILABILITY, "GET", API "availability", 0, PERMISSION_READ},
+	{ENDPOINT_JOBS, "GET", API "jobs", 0, PERMISSION_READ},
+	{ENDPOINT_JOBS, "GET", API "jobs/*", 0, PERMISSION_READ},
 	{ENDPOINT_METRICS, "GET", "/metrics", 0, PERMISSION_READ},
 	{ENDPOINT_HEALTH, "GET", "/healthz", 0, PERMISSION_NONE},
 	{ENDPOINT_OPENAPI, "GET", "/openapi.json", 0, PERMISSION_NONE},
@@ -83,6 +92,27 @@ static const struct endpoint_row {
 	{ENDPOINT_FENCE_CONFIRM, "POST", API "servers/*/fence/confirm", 0, PERMISSION_OPERATE},
 };
 
+/* The operations of docs/design/delegation.md. The daemon checks them again. */
+static const struct operation_row {
+	struct endpoint_row row;
+	const char *operation;
+} operations[] = {
+#define OPERATION(path, right)                                              \
+	{                                                                   \
+		ENDPOINT_OPERATION, "POST", API path, 0, PERMISSION_##right \
+	}
+	{OPERATION("services/*/add", CONFIGURE), "service add"},
+	{OPERATION("services/*/remove", CONFIGURE), "service remove"},
+	{OPERATION("services/*/check", CONFIGURE), "service check"},
+	{OPERATION("services/*/sync", CONFIGURE), "service sync"},
+	{OPERATION("services/*/set", CONFIGURE), "set"},
+	{OPERATION("cluster/set", CONFIGURE), "set"},
+	{OPERATION("services/*/restart", OPERATE), "service restart"},
+	{OPERATION("services/*/start", OPERATE), "group start"},
+	{OPERATION("services/*/drill", OPERATE), "drill"},
+	{OPERATION("volumes/*/resize", OPERATE), "volume resize"},
+};
+
 /*
  * One trailing slash in `path` is accepted, for compatibility with the products whose APIs are
  * emulated.
@@ -103,17 +133,41 @@ bool route_path_matches(const char *pattern, const char *path, struct route_part
 	return !*path || strcmp(path, "/") == 0;
 }
 
+static bool row_matches(const struct endpoint_row *row, const char *method, const char *path,
+			struct route_part *ret_name)
+{
+	*ret_name = (struct route_part){"", 0};
+	return strcmp(row->method, method) == 0 && route_path_matches(row->path, path, ret_name);
+}
+
 /* Returns the table entry for this method and path, or NULL. At most one entry can match. */
 static const struct endpoint_row *find_route_entry(const char *method, const char *path,
 						   struct route_part *ret_name)
 {
-	for (size_t i = 0; i < sizeof routes / sizeof *routes; i++) {
-		*ret_name = (struct route_part){"", 0};
-		if (strcmp(routes[i].method, method) == 0 &&
-		    route_path_matches(routes[i].path, path, ret_name))
+	for (size_t i = 0; i < sizeof routes / sizeof *routes; i++)
+		if (row_matches(&routes[i], method, path, ret_name))
 			return &routes[i];
-	}
+	for (size_t i = 0; i < sizeof operations / sizeof *operations; i++)
+		if (row_matches(&operations[i].row, method, path, ret_name))
+			return &operations[i].row;
 	return NULL;
+}
+
+static const char *find_operation(const struct endpoint_row *row)
+{
+	for (size_t i = 0; i < sizeof operations / sizeof *operations; i++)
+		if (row == &operations[i].row)
+			return operations[i].operation;
+	return NULL;
+}
+
+static bool is_valid_name(enum endpoint endpoint, const char *name)
+{
+	char unit[UNIT_NAME_SIZE];
+
+	if (endpoint >= ENDPOINT_SERVICES && endpoint <= ENDPOINT_OPERATION)
+		return unit_name_complete(name, unit);
+	return parse_object_name(name) >= 0;
 }
 
 static int reject_newer_api_feature(struct failure *f, unsigned int since, unsigned int version)
@@ -130,7 +184,7 @@ static int parse_route_object_name(const struct route_part *part, struct route *
 	if (part->n < sizeof route->name) {
 		memcpy(route->name, part->text, part->n);
 		route->name[part->n] = '\0';
-		if (part->n == 0 || parse_object_name(route->name) >= 0)
+		if (part->n == 0 || is_valid_name(route->endpoint, route->name))
 			return 0;
 	}
 	return failure_set(f, FAILURE_URL, "\"%.*s\" is not a valid name", (int)part->n,
@@ -183,7 +237,8 @@ int route_resolve_request(const struct route_request *request, struct route *ret
 		return reject_newer_api_feature(f, known->since, request->version);
 	if (!row)
 		return failure_set(f, FAILURE_METHOD, "this path accepts only %s", known->method);
-	route = (struct route){.endpoint = row->endpoint, .right = row->right};
+	route = (struct route){
+		.endpoint = row->endpoint, .right = row->right, .operation = find_operation(row)};
 	r = parse_route_object_name(&name, &route, f);
 	if (r >= 0)
 		r = parse_select_parameter(request, &route, f);
@@ -203,6 +258,10 @@ bool route_accepts_parameter(enum endpoint endpoint, const char *parameter)
 		{ENDPOINT_EVENTS, ENDPOINT_EVENTS, "limit"},
 		{ENDPOINT_EXPLAIN, ENDPOINT_EXPLAIN, "group"},
 		{ENDPOINT_EXPLAIN, ENDPOINT_EXPLAIN, "number"},
+		{ENDPOINT_AVAILABILITY, ENDPOINT_AVAILABILITY, "group"},
+		{ENDPOINT_AVAILABILITY, ENDPOINT_AVAILABILITY, "since"},
+		{ENDPOINT_AVAILABILITY, ENDPOINT_AVAILABILITY, "until"},
+		{ENDPOINT_AVAILABILITY, ENDPOINT_AVAILABILITY, "csv"},
 		{ENDPOINT_SIMULATE, ENDPOINT_SIMULATE, "down"},
 		{ENDPOINT_SIMULATE, ENDPOINT_SIMULATE, "leave"},
 		{ENDPOINT_SIMULATE, ENDPOINT_SIMULATE, "cut"},

@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum permission { PERMISSION_NONE, PERMISSION_READ, PERMISSION_OPERATE };
+enum permission { PERMISSION_NONE, PERMISSION_READ, PERMISSION_OPERATE, PERMISSION_CONFIGURE };
 
 enum endpoint {
 	/* GET requests served from the cached status. */
@@ -38,7 +38,15 @@ enum endpoint {
 	ENDPOINT_LOGIN,
 	ENDPOINT_OPENAPI,
 	ENDPOINT_PAGE, /* A file of the web UI. */
-	/* POST requests. */
+	/* Services and jobs (rest/services.c). A POST among these is an operation of the daemon. */
+	ENDPOINT_SERVICES,
+	ENDPOINT_SERVICE_SETTINGS,
+	ENDPOINT_CLUSTER_SETTINGS,
+	ENDPOINT_UNITS,
+	ENDPOINT_AVAILABILITY,
+	ENDPOINT_JOBS,
+	ENDPOINT_OPERATION,
+	/* The other POST requests. */
 	ENDPOINT_CLUSTER_START,
 	ENDPOINT_CLUSTER_STOP,
 	ENDPOINT_CLUSTER_REBOOT,
@@ -80,14 +88,15 @@ enum endpoint {
 
 enum select { SELECT_ALL, SELECT_NAME, SELECT_RESOURCES };
 
-#define ROUTE_NAME_SIZE 32 /* Object names have at most 31 characters; see parse_object_name(). */
-#define API_VERSION_MAX 3  /* Highest supported minor version of the API (1.3). */
+#define ROUTE_NAME_SIZE 256 /* A service may be called after its unit. */
+#define API_VERSION_MAX 3   /* Highest supported minor version of the API (1.3). */
 
 struct route {
 	enum endpoint endpoint;
 	enum permission right;
 	enum select select;
 	char name[ROUTE_NAME_SIZE]; /* Object name from the path, or empty. */
+	const char *operation;	    /* for ENDPOINT_OPERATION, such as "service add" */
 };
 
 struct route_part {

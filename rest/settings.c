@@ -232,6 +232,7 @@ static void check_access_groups_exist(const struct rest_config *config)
 {
 	warn_about_missing_groups("read_groups", config->read_groups);
 	warn_about_missing_groups("operate_groups", config->operate_groups);
+	warn_about_missing_groups("configure_groups", config->configure_groups);
 }
 
 /*

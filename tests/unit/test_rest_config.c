@@ -58,6 +58,7 @@ TEST(valid_config_round_trip)
 		     "key = \"\";\napi_version = \"1.3\";\n"
 		     "read_groups = [ \"holdfast-view\", \"holdfast\" ];\n"
 		     "operate_groups = [ \"holdfast\" ];\n"
+		     "configure_groups = [ \"holdfast-configure\" ];\n"
 		     "anonymous_role = \"info\";\nconnections = 64;\n"
 		     "lockout_failures = 5;\nlockout_time = \"5m\";\nlogin_cache = \"10s\";\n"
 		     "socket = \"/run/holdfast/agent.sock\";\nuser = \"holdfast-rest\";\n"

@@ -222,7 +222,7 @@ static enum endpoint check_openapi_operation(const char *pattern, const char *me
 			fail_msg("%s %s in 1.%u", method, pattern, request.version);
 	assert_int_equal(route.right == PERMISSION_NONE, open);
 	if (strcmp(method, "get") != 0)
-		assert_int_equal(route.right, PERMISSION_OPERATE);
+		assert_true(route.right >= PERMISSION_OPERATE);
 	assert_int_equal(*route.name != '\0', strchr(pattern, '{') != NULL);
 	return route.endpoint;
 }
