@@ -26,7 +26,7 @@
 extern const char page_index_html[], page_page_css[], page_icon_svg[];
 extern const char page_main_js[], page_net_js[], page_dom_js[], page_view_js[], page_parts_js[],
 	page_failovers_js[], page_commands_js[], page_dialog_js[], page_events_js[],
-	page_support_js[];
+	page_support_js[], page_services_js[], page_operations_js[], page_availability_js[];
 
 #define SCRIPT "text/javascript; charset=utf-8"
 
@@ -46,6 +46,9 @@ static const struct page_file {
 	{"dialog.js", SCRIPT, page_dialog_js},
 	{"events.js", SCRIPT, page_events_js},
 	{"support.js", SCRIPT, page_support_js},
+	{"services.js", SCRIPT, page_services_js},
+	{"operations.js", SCRIPT, page_operations_js},
+	{"availability.js", SCRIPT, page_availability_js},
 	{NULL, NULL, NULL},
 };
 
@@ -143,14 +146,20 @@ void web_ui_issue_token(struct request *r)
 	uint64_t until_s = clock_wall_us() / USEC_PER_SEC + LOGIN_S;
 	char user[AUTH_USER_SIZE], token[TOKEN_TEXT_SIZE];
 
+	if (*r->user) {
+		(void)failure_set(&r->failure, FAILURE_RIGHT,
+				  "a session needs a password, and not an API token");
+		return;
+	}
 	if (auth_create_token(r, until_s, token) < 0) {
 		(void)failure_set(&r->failure, FAILURE_PROCESSING,
 				  "the session token cannot be encrypted");
 		return;
 	}
-	r->result = json_pack("{s:s, s:s, s:b, s:i, s:o}", "token", token, "user",
+	r->result = json_pack("{s:s, s:s, s:b, s:b, s:i, s:o}", "token", token, "user",
 			      auth_format_user_name(r, user), "may_operate",
-			      (r->login & LOGIN_MAY_OPERATE) != 0, "seconds", LOGIN_S, "pages",
+			      (r->login & LOGIN_MAY_OPERATE) != 0, "may_configure",
+			      (r->login & LOGIN_MAY_CONFIGURE) != 0, "seconds", LOGIN_S, "pages",
 			      list_node_ui_urls(r));
 	explicit_bzero(token, sizeof token);
 }

@@ -2,6 +2,7 @@
 // The details and the available commands for groups, resources, monitors, nodes and the cluster. A
 // command has these properties:
 //   path, body      the REST API request
+//   command         the equivalent command line
 //   title, label    the texts of the dialog and the button
 //   scenario        the query for `holdfast simulate` that predicts its effects
 //   note            an explanation that is shown before confirmation
@@ -20,7 +21,8 @@ const takesGroups = node => !node.standby && !node.maintenance;
 // Starts or ends maintenance mode. `kind` is the object's part of the path, and `list` its part of the status.
 function maintenanceCommand(kind, list, {name, maintenance}, note) {
 	const label = maintenance ? 'End maintenance' : 'Start maintenance';
-	return {title: `${label}: ${name}`, label, path: path(kind, name, maintenance ? 'resume' : 'suspend'), note: maintenance ? '' : note,
+	return {title: `${label}: ${name}`, label, path: path(kind, name, maintenance ? 'resume' : 'suspend'),
+		command: `holdfast maintenance ${maintenance ? 'off' : 'on'} ${list === 'groups' ? '--group' : '--node'} ${name}`, note: maintenance ? '' : note,
 		isDone: s => named(s[list], name)?.maintenance === !maintenance};
 }
 
@@ -31,13 +33,14 @@ const groupCommands = (group, status) => [...group.managed === false ? [] : plac
 
 function placementCommands({name, current, nodes}, status) {
 	const command = (verb, node, title, label, isDone) => ({title, label, path: path('groups', name, verb), body: node ? {target: node} : {},
+		command: `holdfast group ${verb} ${name} ${node}`.trim(),
 		scenario: {[verb]: node ? `${name}@${node}` : name}, isDone: s => isDone(named(s.groups, name))});
 	const isOn = node => group => group?.status === 'Online' && group.current === node;
 	const targets = upFor(status, nodes).filter(n => n !== current && takesGroups(named(status.nodes, n)));
 	if (!current)
 		return targets.map(n => command('start', n, `Start ${name} on ${n}`, `Start on ${n}`, isOn(n)));
 	return [...targets.map(n => command('move', n, `Move ${name} to ${n}`, `Move to ${n}`, isOn(n))),
-		{title: `Restart ${name}`, label: 'Restart', path: path('groups', name, 'restart'), note: 'The group stops and starts again, on the same node if possible. Its clients are interrupted.'},
+		{title: `Restart ${name}`, label: 'Restart', path: path('groups', name, 'restart'), command: `holdfast group restart ${name}`, note: 'The group stops and starts again, on the same node if possible. Its clients are interrupted.'},
 		command('stop', '', `Stop ${name}`, 'Stop', group => group?.status === 'Offline')];
 }
 
@@ -50,9 +53,9 @@ function resourceCommands({name, group, status: word}, status) {
 	const {current, nodes} = named(status.groups, group) ?? {nodes: []};
 	const is = wanted => s => named(s.resources, name)?.status === wanted;
 	if (word === 'Online')
-		return [{title: `Stop ${name}`, label: 'Stop', path: path('resources', name, 'stop'), note: 'Resources that depend on this one are also stopped. The rest of the group keeps running.', isDone: is('Offline')}];
+		return [{title: `Stop ${name}`, label: 'Stop', path: path('resources', name, 'stop'), command: `holdfast resource stop ${name}`, note: 'Resources that depend on this one are also stopped. The rest of the group keeps running.', isDone: is('Offline')}];
 	return upFor(status, current ? [current] : nodes).map(n => ({title: `Start ${name} on ${n}`, label: `Start on ${n}`, path: path('resources', name, 'start'),
-		body: {target: n}, note: 'The resources that this one depends on are also started.', isDone: is('Online')}));
+		command: `holdfast resource start ${name} --node ${n}`, body: {target: n}, note: 'The resources that this one depends on are also started.', isDone: is('Online')}));
 }
 
 const resourceFacts = r => [fact('Status', statusLabel(r.status)), fact('Type', typeLabel(r.type)), fact('Provides', r.provides), fact('Node', r.current), fact('Group', r.group), fact('Comment', r.comment)];
@@ -78,6 +81,7 @@ function monitorCommands(monitor, status) {
 	return status.nodes.filter(n => n.status === 'Online' && monitorOn(monitor, n)).map(n => {
 		const paused = monitorOn(monitor, n) === 'Suspend', [verb, label] = paused ? ['resume', 'Resume'] : ['suspend', 'Pause'];
 		return {title: `${label} ${name} on ${n.name}`, label: `${label} on ${n.name}`, path: path('monitors', name, verb), body: {target: n.name},
+			command: `holdfast monitor ${verb} ${name} --node ${n.name}`,
 			note: paused ? '' : 'The monitor will not detect failures on this node until you resume it.',
 			isDone: s => (monitorOn(named(s.monitors, name), n) === 'Suspend') !== paused};
 	});
@@ -93,7 +97,8 @@ const runsElsewhere = (group, node) => group?.status === 'Online' && group.curre
 function nodeCommands({name, state, status: word, can_host, keyless, standby, maintenance}, status) {
 	if (keyless)
 		return [];
-	const command = (verb, label, more) => ({title: `${label}: ${name}`, label, path: path('servers', name, verb), ...more});
+	const command = (verb, label, more) => ({title: `${label}: ${name}`, label, path: path('servers', name, verb),
+		command: `holdfast ${verb.includes('/') ? verb.replace('/', ' ') : `node ${verb}`} ${name}`, ...more});
 	const is = wanted => s => named(s.nodes, name)?.status === wanted;
 	const up = ['Online', 'Caution', 'Online Pending'].includes(word), leave = {scenario: {leave: name}, isDone: is('Offline')};
 	const commands = up ? [command('stop', 'Stop', leave), command('reboot', 'Reboot', leave), command('shutdown', 'Shut down', leave)]
@@ -125,8 +130,8 @@ function nodeFacts(n, status) {
 // ---- the cluster ----
 
 const clusterCommands = (_, status) => status.mode === 'maintenance'
-	? [{title: 'End maintenance mode', label: 'End maintenance mode', path: 'cluster/resume', isDone: s => s.mode !== 'maintenance'}]
-	: [{title: 'Start maintenance mode', label: 'Start maintenance mode', path: 'cluster/suspend', isDone: s => s.mode === 'maintenance',
+	? [{title: 'End maintenance mode', label: 'End maintenance mode', path: 'cluster/resume', command: 'holdfast maintenance off', isDone: s => s.mode !== 'maintenance'}]
+	: [{title: 'Start maintenance mode', label: 'Start maintenance mode', path: 'cluster/suspend', command: 'holdfast maintenance on', isDone: s => s.mode === 'maintenance',
 		note: 'In maintenance mode, groups are not started, stopped or failed over automatically. Monitors keep running.'}];
 
 const clusterFacts = s => [fact('Status', s.verdict.level), fact('Maintenance mode', s.mode === 'maintenance' ? 'on' : 'off'), fact('Votes', `${s.votes_view} of ${s.votes_total}`), fact('Version', s.version),

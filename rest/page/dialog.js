@@ -52,6 +52,12 @@ async function requestConfirmation(command) {
 	redraw();
 }
 
+// Asks for the confirmation of one of the object's commands.
+export function offerCommand(kind, name, command) {
+	openDialog(kind, name);
+	requestConfirmation(command);
+}
+
 async function sendCommand(command) {
 	const began = Date.now();
 	Object.assign(command, {busy: true, error: ''});
@@ -84,6 +90,8 @@ export function commandProgress({status}) {
 
 // ---- rendering ----
 
+export const equivalent = (command, label = 'The same on the command line:') => command && h('p', {class: 'equivalent'}, h('small', null, label), ' ', h('code', null, command));
+
 function predictedEffects({scenario: query, effects}) {
 	if (!query)
 		return null;
@@ -100,6 +108,7 @@ function confirmationForm(command) {
 		h('h2', null, command.title),
 		command.note && h('p', null, command.note),
 		predictedEffects(command),
+		equivalent(command.command),
 		command.consent && h('label', {class: 'consent'}, h('input', {type: 'checkbox', required: true}), ' ', command.consent),
 		command.error && h('p', {class: 'refusal', role: 'alert'}, sentence(command.error)),
 		h('div', {class: 'buttons'}, h('button', {type: 'button', onclick: () => show(open)}, 'Back'),

@@ -24,6 +24,8 @@ function setProp(node, name, value) {
 	else if (name === 'style')
 		for (const [k, v] of Object.entries(value ?? {}))
 			node.style.setProperty(k, v);
+	else if (node.tagName === 'INPUT' && (name === 'value' || name === 'checked')) // the attribute is only the initial state
+		node[name] = value ?? '';
 	else if (value == null || value === false)
 		node.removeAttribute(name);
 	else if (name === 'href' && !/^(#|https?:)/.test(value))

@@ -1,11 +1,14 @@
 // SPDX-License-Identifier: GPL-3.0-or-later
 // The entry point of the web UI: login and rendering. The UI is redrawn whenever `state` changes.
+import {availability} from './availability.js';
 import {dialog, commandProgress} from './dialog.js';
 import {draw, h} from './dom.js';
 import {events} from './events.js';
 import * as net from './net.js';
+import {forgetQueries, jobView, planDialog} from './operations.js';
 import {databases, groups, monitors, siteTable, volumes} from './parts.js';
 import {failovers, invalidateFailovers, timeline} from './failovers.js';
+import {protectForm, serviceList, servicePage} from './services.js';
 import {configuration, report} from './support.js';
 import {drawLinks, map, pageHeader, healthSummary} from './view.js';
 
@@ -13,6 +16,7 @@ export const EVENTS_MAX = 2000;
 
 export const state = {status: null, sites: [], roles: null, events: [], node: '',
 	history: null, // set once the older events of this node have been requested
+	visits: 0, // counts the changes of the view, so that a view can load its data again
 	heard: 0, // when the API server last confirmed the displayed status
 	lost: '', why: '', // while no node responds: the node that was displayed, and the error
 	before: ''}; // the node that was lost most recently
@@ -58,9 +62,9 @@ function overview() {
 }
 
 function currentView() {
-	if (/^#(failover|event)\//.test(location.hash))
-		return timeline;
-	return {'#configuration': configuration, '#report': report}[location.hash] ?? overview;
+	const views = {'#failover': timeline, '#event': timeline, '#services': serviceList, '#service': servicePage, '#protect': protectForm, '#job': jobView,
+		'#availability': availability, '#configuration': configuration, '#report': report};
+	return views[location.hash.split('/')[0]] ?? overview;
 }
 
 function paint() {
@@ -68,8 +72,8 @@ function paint() {
 	const view = currentView();
 	document.title = status ? `${state.lost ? 'disconnected' : status.verdict.level} \u00b7 ${status.cluster}` : 'Holdfast';
 	page.className = state.lost || Date.now() - state.heard > net.SILENT_MS ? 'old' : '';
-	draw(page, pageHeader(state), h('main', {tabindex: -1}, status ? [healthSummary(status, view !== overview), view(state, location.hash)]
-		: !state.lost && h('p', {class: 'faint'}, 'Loading the cluster status \u2026')), commandProgress(state), dialog(state));
+	draw(page, pageHeader(state), h('main', {tabindex: -1}, status ? [healthSummary(state, view !== overview), view(state, location.hash)]
+		: !state.lost && h('p', {class: 'faint'}, 'Loading the cluster status \u2026')), commandProgress(state), dialog(state), planDialog());
 	applyPendingFocus();
 	page.querySelector('dialog:not([open])')?.showModal();
 	if (focused && document.activeElement === document.body)
@@ -133,6 +137,7 @@ function onNodeLost(node, why) {
 
 function showLogin(why) {
 	net.logOut();
+	forgetQueries();
 	draw(page);
 	entry.hidden = false;
 	form.querySelector('#login-why').textContent = why;
@@ -175,6 +180,7 @@ export function logOut() {
 
 addEventListener('hashchange', () => {
 	pendingFocus = 'main';
+	state.visits++;
 	redraw();
 	scrollTo(0, 0);
 });

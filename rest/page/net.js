@@ -9,14 +9,15 @@ const STORE = 'holdfast';
 const API = '/api/v1/';
 
 export class Refused extends Error {
-	constructor(status, result) {
+	constructor(status, result, reply) {
 		super(result?.detail || result?.message || `HTTP ${status}`);
 		this.status = status;
 		this.reason = result?.reason;
+		this.reply = reply;
 	}
 }
 
-// {token, user, may_operate, pages, from}. The login belongs to this tab and ends with it. It
+// {token, user, may_operate, may_configure, pages, from}. The login belongs to this tab and ends with it. It
 // contains no password that a script could read.
 export let login = JSON.parse(sessionStorage.getItem(STORE) ?? 'null');
 let currentUrl = location.origin; // the URL of the API server in use
@@ -43,7 +44,7 @@ function request(url, path, authorization, more) {
 async function readReply(reply) {
 	const json = await reply.json().catch(() => null);
 	if (!reply.ok || !json)
-		throw new Refused(reply.status, json?.result);
+		throw new Refused(reply.status, json?.result, json);
 	return json;
 }
 

@@ -31,7 +31,7 @@ function group(g, status) {
 export function groups({status}) {
 	return h('section', {'aria-label': 'Groups'}, h('h2', null, 'Groups'),
 		status.groups.length > 0 ? h('ul', {class: 'groups'}, status.groups.map(g => group(g, status)))
-			: h('p', null, sentence('No groups are configured. To add one, run holdfast config edit.')));
+			: h('p', null, 'No groups are configured. ', h('a', {href: '#protect'}, 'Protect a service')));
 }
 
 // ---- monitors ----

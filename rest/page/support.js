@@ -26,6 +26,14 @@ export function configuration({status, node, lost}) {
 			: h('pre', {tabindex: 0, role: 'region', 'aria-label': 'Active configuration'}, config.text ?? 'Loading \u2026'));
 }
 
+export function saveFile(blob, name) {
+	const link = document.createElement('a');
+	link.href = URL.createObjectURL(blob);
+	link.download = name;
+	link.click();
+	setTimeout(() => URL.revokeObjectURL(link.href), REVOKE_MS);
+}
+
 let download = {};
 
 async function downloadReport(cluster) {
@@ -34,12 +42,9 @@ async function downloadReport(cluster) {
 	download = {busy: true, text: 'Collecting information from the nodes. This can take a minute \u2026'};
 	redraw();
 	try {
-		const link = document.createElement('a');
-		link.href = URL.createObjectURL(await net.getFile('report'));
-		link.download = `holdfast-report-${cluster}-${new Date().toISOString().slice(0, 10)}.tar.gz`;
-		link.click();
-		setTimeout(() => URL.revokeObjectURL(link.href), REVOKE_MS);
-		download = {text: `Downloaded ${link.download}. Its README.txt lists any nodes that could not be reached.`};
+		const name = `holdfast-report-${cluster}-${new Date().toISOString().slice(0, 10)}.tar.gz`;
+		saveFile(await net.getFile('report'), name);
+		download = {text: `Downloaded ${name}. Its README.txt lists any nodes that could not be reached.`};
 	} catch (error) {
 		download = {failed: true, text: `The report could not be created: ${error.message}`};
 	}

@@ -4,18 +4,22 @@ import {openDialog} from './dialog.js';
 import {clock, draw, h, sentence} from './dom.js';
 import {logOut, redraw} from './main.js';
 import * as net from './net.js';
+import {remedyButton} from './operations.js';
 
 // ---- health status ----
 
 // Shows the health level and its summary like `holdfast status`, without repeating the level if the
 // summary begins with it. `briefly` omits the details outside the overview.
-export function healthSummary(status, briefly) {
-	const {level, text, reasons} = status.verdict;
+export function healthSummary(state, briefly) {
+	const {status} = state, {level, text, reasons, problems} = status.verdict;
+	// several problems can have the same remedy
+	const remedies = briefly ? [] : [...new Map(problems.map(p => remedyButton(p, state)).filter(Boolean).map(b => [b.props.key, b])).values()];
 	const rest = text.toLowerCase().startsWith(level) ? text.slice(level.length).replace(/^[:, ]+/, '') : text;
 	return h('section', {class: `verdict ${level.replace(' ', '-')}`},
 		h('h1', {tabindex: -1}, h('span', {role: 'status'}, h('b', null, level), ' ', rest)),
 		!briefly && reasons.filter(r => r !== text).length > 0 &&
 			h('ul', null, reasons.filter(r => r !== text).map(r => h('li', {key: r}, sentence(r)))),
+		remedies.length > 0 && h('div', {class: 'buttons'}, remedies),
 		!briefly && status.warnings?.length > 0 && h('details', {class: 'warnings'},
 			h('summary', null, `Warnings (${status.warnings.length})`),
 			h('ul', null, status.warnings.map(w => h('li', {key: w}, sentence(w))))));
@@ -35,7 +39,7 @@ function source(state) {
 		net.isElsewhere() && [`, because ${state.before} did not respond. `, h('a', {href: `${net.pageOf(state.node)}/${location.hash}`}, `Open ${state.node}`)]);
 }
 
-const VIEWS = [['#', 'Overview'], ['#configuration', 'Configuration'], ['#report', 'Report']];
+const VIEWS = [['#', 'Overview'], ['#services', 'Services'], ['#availability', 'Availability'], ['#configuration', 'Configuration'], ['#report', 'Report']];
 
 export function pageHeader(state) {
 	const {status} = state;
