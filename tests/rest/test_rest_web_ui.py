@@ -23,6 +23,10 @@ pytestmark = pytest.mark.root
 DRIVER = os.path.join(os.path.dirname(os.path.abspath(__file__)), 'browser.mjs')
 PICTURES = os.environ.get('PICTURES')
 OPEN_PAGES = 50
+FIRST_VIEW = (
+    'new Promise(done => { const look = () => document.querySelector(".verdict") ? '
+    'done(performance.now()) : requestAnimationFrame(look); look(); })'
+)
 HOSTILE = (
     '<img src=x '
     'onerror="window.hacked=1">\'"><script>window.hacked=1</script>{{7*7}}javascript:alert(1)'
@@ -199,15 +203,11 @@ def raised_priority(*pids):
 
 def measure_first_view(r, b):
     """Measures the time in ms from a reload until a logged-in user sees the cluster."""
-    seen = (
-        'new Promise(done => { const look = () => document.querySelector(".verdict") ? '
-        'done(performance.now()) : requestAnimationFrame(look); look(); })'
-    )
     with raised_priority(b.process.pid, r.main['server1'].process.pid):
         took = [
             b.do(
                 f'await page.reload({{waitUntil: "commit"}}); return await '
-                f'page.evaluate({json.dumps(seen)})'
+                f'page.evaluate({json.dumps(FIRST_VIEW)})'
             )
             for _ in range(6)
         ]
