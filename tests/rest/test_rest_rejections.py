@@ -323,8 +323,9 @@ def test_rejected_operations(r):
     )
     check(json.loads(line.stdout)['result'].get('reason') == 'no-quorum', f'alone: {line.stdout}')
     r.wait_members('server1', ['server1', 'server2'])
-    no('needed', 'servers/server2/stop')
-    r.reconnect('server3')
+    expect(r.main['server1'].post('servers/server2/stop'), 200)  # It gives up its vote (V13).
+    r.wait_members('server1', ['server1'])
+    check(r.status('server1')['quorate'], 'server1 has lost quorum')
 
 
 @pytest.mark.slow
