@@ -25,6 +25,7 @@ GRANT = (
     'holdfast set cluster configure_group=holdfast-configure '
     'offered_units=nginx,memcached,redis-server --yes'
 )
+SLOW_START = '/etc/systemd/system/nginx.service.d/slow.conf'
 
 
 class ServiceBrowser(Browser):
@@ -240,3 +241,30 @@ def test_tasks_in_the_browser(c, b):
     b.do('await page.reload()')  # The page may have changed nodes while the daemons restarted.
     find_drill_in_chart(b)
     assert b.audited and b.do('return complaints') == []
+
+
+def test_remedy_and_progress_after_the_loss_of_the_serving_node(c, b):
+    c.run('n1', 'holdfast service add nginx --address 10.0.0.100/24 --yes')
+    for node in 'n1', 'n2':
+        c.run(node, 'mv /etc/nginx/nginx.conf /root')
+    c.run('n1', '! holdfast service restart nginx')
+    b.see('.verdict button', 'Start nginx')
+    for node in 'n1', 'n2':
+        c.run(node, 'mv /root/nginx.conf /etc/nginx')
+    b.look_at('remedy')
+    b.click('Start nginx', '.verdict')
+    b.confirm('Start', 'holdfast group start nginx')
+    c.wait_for('client', f'{CURL} http://10.0.0.100/')
+
+    for node in 'n1', 'n2':
+        c.write(node, SLOW_START, '[Service]\nExecStartPre=/bin/sleep 10\n')
+        c.run(node, 'systemctl daemon-reload')
+    b.open_service('nginx')
+    b.click('Restart')
+    b.see('dialog.plan', 'holdfast service restart nginx')
+    b.click('Restart', 'dialog.plan')
+    b.see('.job', 'holdfast service restart nginx')
+    c.die('n1')
+    b.see('header', 'Live from n2')
+    b.see('.job .refusal', 'n1 has left the cluster')
+    b.see('.job', 'holdfast service restart nginx')
