@@ -58,16 +58,17 @@ static void check_role(const struct run *run)
 
 	if (!run->operation.type || !run->operation.type->configures || run->req->admin)
 		return;
-	if (!group)
+	if (!group) {
 		refuse(run, "NeedsRoot",
 		       "only root may change the configuration, because cluster.configure_group is "
 		       "not set");
-	(void)snprintf(message, sizeof message,
-		       "only root and the local members of the system group %s may change the "
-		       "configuration",
-		       group);
-	if (!agent_conn_is_client_in_group(group))
+	} else if (!agent_conn_is_client_in_group(group)) {
+		(void)snprintf(message, sizeof message,
+			       "only root and the local members of the system group %s may change "
+			       "the configuration",
+			       group);
 		refuse(run, "NeedsRoot", message);
+	}
 }
 
 /* Returns only if the client may run the command. */
