@@ -40,9 +40,9 @@ static void edit_add_token(struct config_job *, struct config *config)
 
 static uint8_t read_role(const struct request_context *req)
 {
-	for (uint8_t role = 0; role < sizeof roles / sizeof *roles; role++)
+	for (size_t role = 0; role < sizeof roles / sizeof *roles; role++)
 		if (strcmp(param_required_string(req, "role"), roles[role]) == 0)
-			return role;
+			return (uint8_t)role;
 	fail_exit("bad-value", "the role must be view, operate or configure");
 }
 
