@@ -249,10 +249,10 @@ def test_remedy_and_progress_after_the_loss_of_the_serving_node(c, b):
         c.run(node, 'mv /etc/nginx/nginx.conf /root')
     c.run('n1', '! holdfast service restart nginx')
     b.see('.verdict button', 'Start nginx')
-    for node in 'n1', 'n2':
-        c.run(node, 'mv /root/nginx.conf /etc/nginx')
     b.look_at('remedy')
     b.click('Start nginx', '.verdict')
+    for node in 'n1', 'n2':  # only now, because an automatic retry would remove the button
+        c.run(node, 'mv /root/nginx.conf /etc/nginx')
     b.confirm('Start', 'holdfast group start nginx')
     c.wait_for('client', f'{CURL} http://10.0.0.100/')
 
