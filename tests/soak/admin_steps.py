@@ -36,6 +36,7 @@ EXCLUDED_COMMANDS = {
     'is group restart or resource restart; see tests/e2e/test_settings.py': 'service restart',
     'needs a database; see make soak T=postgres': 'postgres',
     'needs a witness without `join`; see tests/e2e/test_witness.py': 'config ticket',
+    'needs an API server; see tests/e2e/test_delegation.py': 'token',
     'needs a second cluster; see tests/e2e/test_site_failover.py': 'site',
     'needs a quorum disk, which no rig has; see tests/e2e/test_qdisk.py': 'disk',
     'needs another cluster manager; see tests/e2e/test_cutover.py': 'cutover',

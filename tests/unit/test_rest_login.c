@@ -139,8 +139,13 @@ TEST(pam_service_configurations)
 
 TEST(result_survives_exit_status_encoding)
 {
-	static const uint32_t results[] = {0,	    LOGIN_PASSWORD_OK, READ,
-					   OPERATE, LOGIN_NO_USER,     LOGIN_UNKNOWN};
+	static const uint32_t results[] = {0,
+					   LOGIN_PASSWORD_OK,
+					   READ,
+					   OPERATE,
+					   LOGIN_NO_USER,
+					   LOGIN_UNKNOWN,
+					   OPERATE | LOGIN_MAY_CONFIGURE};
 	unsigned int good = 0;
 
 	for (size_t i = 0; i < sizeof results / sizeof *results; i++)
@@ -148,7 +153,7 @@ TEST(result_survives_exit_status_encoding)
 				 results[i]);
 	for (int status = 0; status < 256; status++)
 		good += login_from_exit_status(status) != LOGIN_UNKNOWN;
-	assert_int_equal(good, 5);
+	assert_int_equal(good, 6);
 	/*
 	 * The usual exit statuses of shells, programs and sanitizers must not be mistaken for a
 	 * login result.
