@@ -175,6 +175,18 @@ TEST(decisions_of_root_cannot_be_undone)
 	config = config_free(config);
 }
 
+TEST(the_replicas_of_a_database_need_root)
+{
+	(void)snprintf(text, sizeof text, "%s",
+		       read_file_text("tests/compat/samples/postgres.conf"));
+	edit_as_root("n3", "witness", "false");
+	assert_false(needs_root("db", "nodes", "n2,n1"));
+	assert_true(needs_root("db", "nodes", "n1,n2,n3"));
+	edit_as_root("db", "nodes", "n1,n2,n3");
+	assert_true(needs_root("db", "ban", "n2"));
+	config = config_free(config);
+}
+
 TEST(a_value_cannot_become_an_option)
 {
 	assert_verdict("drill", "nginx2", "{}", "NoSuchObject: holdfast drill nginx2");
