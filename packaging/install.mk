@@ -15,8 +15,8 @@ packages: ## build an APT repository for Debian 12 and 13, each in a root of its
 	$(Q)KEY=$(KEY) packaging/make-packages $(B)/packages $(RELEASES)
 dist: ## build the reproducible source tarball, into build/
 	$(Q)packaging/make-dist $(B)
-release: ## build the tarball, all packages, checksums and signed repositories, into build/release: make release [KEY=ID] [PREVIOUS=DIR] [RPMS=DIR] (root)
-	$(Q)KEY=$(KEY) PREVIOUS=$(PREVIOUS) RPMS=$(RPMS) packaging/make-release $(B)/release $(RELEASES)
+release: ## build the tarball, all packages, checksums and signed repositories, into build/release: make release [KEY=ID | CANDIDATE=1] [PREVIOUS=DIR] [RPMS=DIR] (root)
+	$(Q)KEY=$(KEY) CANDIDATE=$(CANDIDATE) PREVIOUS=$(PREVIOUS) RPMS=$(RPMS) packaging/make-release $(B)/release $(RELEASES)
 publish: ## verify build/release and copy it to the download site: make publish TO=HOST:DIR
 	$(Q)packaging/publish $(B)/release $(TO)
 check-packages: ## build the packages twice from the tarball and compare them; lintian, autopkgtest: make check-packages [RELEASES=13] (root)
