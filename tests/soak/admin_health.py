@@ -8,7 +8,7 @@ from admin_rigs import OCF_AGENT
 from admin_steps import KEY, WAIT, action, cut_power, kill_daemon, repair
 from machines import CONFIG
 
-# Seconds. This allows for two rounds of the slowest periodic check (docs/guarantees.md).
+# Seconds. This allows for two rounds of the slowest periodic check (docs/monitoring.md).
 DETECTION_LIMIT = 75
 STATE = '/var/lib/holdfast'
 DROP_IN = '/run/systemd/system/app.service.d'
