@@ -142,8 +142,19 @@ def test_twelve_tasks(use_cluster):
         guide.through('10. Enable the watchdog on all nodes')
         assert instance() == before and c.status('n1')['watchdog']
         assert guide.through('11. Report the downtime').count(' crash ') == 3
-    assert c.run(node, 'systemctl show -P MainPID memcached') == process
-    assert 'memcached' not in c.run('n1', 'holdfast service list')
+        guide.through('12. Take a service out of the cluster')
+        assert c.run(node, 'systemctl show -P MainPID memcached') == process
+        assert 'memcached' not in c.run('n1', 'holdfast service list')
+        c.wait_healthy()
+        guide.through('Move a group (manual failover or switchover)')
+        assert owner() == 'n2'
+        while guide.blocks:
+            c.wait_healthy()
+            guide.step()
+    job = 'env -i PATH=/usr/bin:/bin sh -c "$(cut -d " " -f 7- /etc/cron.d/report)"'
+    for active, passive in ('n1', 'n2'), ('n2', 'n1'):
+        place(c, 'nginx', active)
+        assert not c.run(active, job) + c.run(passive, job, status=1)
 
 
 def test_health_checks(pair):
@@ -366,15 +377,7 @@ def test_ups(pair):
     pair.wait('exactly one more start', lambda: starts(pair, 'n1') == before + 1)
 
 
-def test_everyday_and_maintenance(pair):
-    with Guide(pair, 'everyday.md') as guide:
-        guide.through('Move a group (manual failover or switchover)')
-        assert pair.group('n1', 'web')['current'] == 'n2'
-    job = 'env -i PATH=/usr/bin:/bin sh -c "$(cut -d " " -f 7- /etc/cron.d/report)"'
-    for active, passive in ('n1', 'n2'), ('n2', 'n1'):
-        place(pair, 'web', active)
-        assert not pair.run(active, job) + pair.run(passive, job, status=1)
-
+def test_maintenance(pair):
     def reboot(command):
         pair.terminal('n1', command).finish()
         pair.wait_halted('n1')
