@@ -89,8 +89,12 @@ def test_configuration_and_floating_ips(pair):
 
 
 def test_placement(pair):
-    with Guide(pair, 'placement.md'):
-        pass
+    with Guide(pair, 'placement.md') as guide:
+        guide.through('Delay a failback')
+        # The next block edits the file, which the daemon may write after `set` has returned.
+        pair.wait('the new file', lambda: 'failback_delay' in pair.path('n1', CONFIG).read_text())
+        guide.through('Start order and colocation')
+        pair.wait_healthy()
     pair.wait_healthy()
     pair.die('n1')
     for group in 'web', 'admin', 'mail':
