@@ -737,8 +737,8 @@ static void check_lease_enforcement(const struct config *config, uint16_t i,
 		       "holdfastd hangs";
 	if (found.programs && config_has_arbiter(config)) {
 		when = "the nodes cannot reach each other";
-		remedy = "Set takeover = \"fence\" with fencing devices, or use a quorum_disk "
-			 "instead of the arbiter, with a watchdog on every node";
+		remedy = "Set takeover = \"fence\" with fencing devices, or replace the arbiter "
+			 "with a witness, a quorum_disk or manual_mode";
 	}
 	if (!found.programs && config->takeover == TAKEOVER_LEASE)
 		remedy = "Remove ebpf = \"off\", set takeover = \"fence\" with fencing "

@@ -35,7 +35,7 @@ QUORUM_LOSS = [
     ('panic', None),
     (
         'watchdog-reset',
-        'this action needs a watchdog. Set "watchdog" in the "agent" section (see WATCHDOG in '
+        'this action needs a watchdog. Set "watchdog" in the "cluster" section (see WATCHDOG in '
         'holdfast.conf(5))',
     ),
     ('panic', 'this action is imported as a kernel panic that does not use the watchdog'),
