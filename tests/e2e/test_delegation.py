@@ -12,6 +12,8 @@ import pytest
 from lib import TOP, WAIT_TIMEOUT
 from machines import CONFIG
 from test_service import CLUSTER, Services
+from volume_machines import CLUSTER as VOLUME_CLUSTER
+from volume_machines import VolumeMachines
 
 sys.path.append(f'{TOP}/tests/rest')
 import openapi  # noqa: E402
@@ -20,6 +22,7 @@ import rig  # noqa: E402
 pytestmark = [pytest.mark.root, pytest.mark.netns]
 
 ROLES = 'view', 'operate', 'configure'
+JOBS_MAX = 32  # CLIENT_JOBS_MAX of the daemon
 ENABLE = 'holdfast set cluster configure_group=holdfast-configure offered_units=app --yes'
 ADD = {'address': '10.0.0.100/24', 'local_data': True}
 # (the least role, method, path, body)
@@ -322,3 +325,84 @@ def test_job_outlives_the_servers_and_ends_with_its_node(c):
     c.die('n1')
     job = c.wait_job(number, node=2)
     assert job['state'] == 'failed' and 'n1 has left' in job['message']
+
+
+@pytest.mark.slow
+def test_clone_is_protected_and_removed(c):
+    c.run('n1', ENABLE)
+    c.operate('services/app/add', {'address': '10.0.0.100/24', 'clone': True})
+    for address in '10.0.0.1', '10.0.0.2', '10.0.0.100':
+        c.wait_for('client', f'curl --fail --silent --max-time 2 http://{address}:8080/')
+    c.operate('services/app/remove', {'keep_running': True})
+    c.wait_for('client', 'curl --fail --silent --max-time 2 http://10.0.0.100:8080/')
+
+
+class DelegatedVolumes(Delegation, VolumeMachines):
+    pass
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(1200)
+def test_replicated_service_is_protected_and_its_volume_grows(use_cluster):
+    config = VOLUME_CLUSTER + 'storage = { volume_group = "vg0"; };\n'
+    c = use_cluster(DelegatedVolumes()).up().create_cluster(config).prepare()
+    server = 'ExecStart=/usr/bin/python3 -m http.server --directory /var/lib/app 8080'
+    c.install_unit(f'StateDirectory=app\n{server}')
+    c.run('n1', 'systemctl enable --now app; echo first >/var/lib/app/row')
+    c.run('n1', ENABLE)
+    add = {'address': '10.0.0.100/24', 'replicate': True, 'from': 'n1', 'size': '160M'}
+    c.expect(403, 'POST', 'services/app/add', {**add, 'volume_group': 'vg0'})
+    c.operate('services/app/add', add, node=2)
+    c.operate('services/app/drill')
+    c.wait_for('client', 'curl --silent --max-time 2 http://10.0.0.100:8080/row | grep first')
+
+    def read_level():
+        resources = c.expect(200, 'GET', 'status', token='view')['status']['resources']
+        return next((r for r in resources if r.get('used_percent') is not None), None)
+
+    assert 100 << 20 < c.wait('the fill level', read_level)['size_bytes'] <= 160 << 20
+    # A mounted ext4 grows only with CAP_SYS_RESOURCE, which many containers lack.
+    c.run('n1', 'holdfast group stop app --wait')
+    c.operate('volumes/app-data/resize', {'size': '256M'}, token='operate')
+    c.operate('services/app/start', token='operate')
+    c.wait_for('client', 'curl --silent --max-time 2 http://10.0.0.100:8080/row | grep first')
+    assert '256' in c.run('n1', 'holdfast volume list')
+
+
+@pytest.mark.slow
+def test_revocation_reaches_a_node_after_a_partition(c):
+    c.run('n1', ENABLE)
+    c.operate('services/app/add', ADD)
+    c.tokens['lost'] = c.create_token('lost', '--role configure')
+    c.expect(200, 'GET', 'services', token='lost', node=2)
+    c.block('n2')
+    c.wait('n2 to lose quorum', lambda: not c.status('n2')['quorate'])
+    c.wait_members('n1', ['n1', 'n3'])
+    assert 'n2 is unreachable, and accepts the token' in c.run('n1', 'holdfast token revoke lost')
+    c.expect(401, 'GET', 'services', token='lost')
+
+    curl = f"curl --silent --insecure --oauth2-bearer {c.tokens['lost']}"
+    url = f'https://127.0.0.1:{rig.PORT}{rig.V1}services/app/remove'
+    assert json.loads(c.run('n2', f'{curl} -X POST {url}'))['error']['name'] == 'NoQuorum'
+    c.block('n2', False)
+    c.wait_healthy()
+    c.expect(401, 'GET', 'services', token='lost', node=2)
+
+
+@pytest.mark.slow
+def test_token_can_be_revoked_while_its_jobs_fill_the_queue(c):
+    groups = [f'g{n}' for n in range(JOBS_MAX)]
+    start = '[ "/bin/sh", "-c", "until [ -e /var/go ]; do sleep 1; done" ]'
+    entries = ''.join(
+        f"""{{ name = "{g}"; autostart = false; accept_split_brain_risk = true; resources = (
+          {{ type = "exec"; name = "{g}-r"; start = {start}; stop = [ "/bin/true" ];
+            start_timeout = "10m"; watch_processes = false; }} ); }},"""
+        for g in groups
+    )
+    text = c.path('n1', CONFIG).read_text().replace('groups = (', f'groups = ( {entries}')
+    c.path('n1', '/root/new').write_text(text)
+    c.run('n1', 'holdfast config apply new --yes')
+    statuses = [c.ask('POST', f'services/{g}/start', token='operate')[0] for g in groups]
+    assert statuses[0] == 200 and statuses[-1] != 200, statuses
+    c.run('n1', 'holdfast token revoke operate')
+    c.expect(401, 'GET', 'jobs', token='operate')
