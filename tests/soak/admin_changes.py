@@ -135,6 +135,27 @@ def change_key(s, p):
         raise Violation('refused', f'the change of {p.key} cannot be undone')
 
 
+@action('node', 2, is_idle, via=HOST, on=any_node, fault=KEY_FAULTS)
+def use_token(s, p):
+    """Creates an API token while a node fails, and revokes it."""
+    fault = getattr(p, 'fault', None)
+    console = s.console(avoid=p.node if fault == 'absent' else None)
+
+    def exists():
+        return '"soak-token"' in s.read_file(console, CONFIG)
+
+    with failing(s, p.node, fault):
+        succeeded = s.holdfast('token create soak-token', console)
+    wait_for_agreement(s, s.rig.names)
+    if succeeded:
+        s.wait('the token that the command has printed', exists, oracle='all-or-nothing')
+    if not s.holdfast('token revoke soak-token', console) and exists():
+        s.pause(RESERVATION_LIMIT)
+        s.holdfast('token revoke soak-token', console)
+    wait_for_agreement(s, s.rig.names)
+    s.wait('the token to be revoked', lambda: not exists(), oracle='all-or-nothing')
+
+
 # ---- The node list ----
 
 

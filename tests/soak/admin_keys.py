@@ -13,9 +13,6 @@ SERVICE = f'{TIMEOUTS} clone = true; isolate_on_quorum_loss = true; verify_stop 
 # A section stands for all its keys.
 EXCLUDED_KEYS = {
     'written only by Holdfast': 'managed volumes sites pairs accounts tokens nodes.removed',
-    'needs an API server; see tests/e2e/test_delegation.py': (
-        'cluster.configure_group cluster.offered_units'
-    ),
     'changed only by `node add` and `node replace`': 'nodes.witness_key nodes.witness_port',
     'contains other keys': 'file agent.watchdog fencing.devices nodes.fence groups.resources',
     'an older name of another key': (
@@ -56,7 +53,8 @@ VALUES = {
         lease_margin = "6s"; drift = 2000; startup_wait = "7s"; request_timeout = "7s";
         late_warning = "90%"; flap_limit = 7; flap_window = "7s"; failure_expiry = "2s";
         quarantine = "2s"; quarantine_max = "2s"; planned_grace = "3s"; manual_mode = true;
-        watchdog = "/dev/emulated/watchdog"; watchdog_timeout = "2s";''',
+        watchdog = "/dev/emulated/watchdog"; watchdog_timeout = "2s";
+        configure_group = "adm"; offered_units = [ "spare@a.service" ];''',
     'agent': '''key_file = "/a/key"; state_directory = "/a/state"; run_directory = "/a/run";
         socket = "/a/socket"; script_directory = "/a/scripts"; power_command = "/usr/bin/true";
         operate_group = "adm"; view_group = "users"; admin_group = "sudo"; realtime = false;

@@ -26,7 +26,7 @@ HANG_STOP = '/run/hang-stop'  # see tests/e2e/writer.c
 EXCLUDED_COMMANDS = {
     'changes nothing in the cluster': (
         'status, events, explain, availability, group list, resource list, monitor list, '
-        'node list, service list, '
+        'node list, service list, token list, '
         'fence status, fence history, timeouts show, config show, config check, config export, '
         'config diff, backup, report, simulate, import, observe, version, help, group is-active'
     ),
@@ -36,7 +36,6 @@ EXCLUDED_COMMANDS = {
     'is group restart or resource restart; see tests/e2e/test_settings.py': 'service restart',
     'needs a database; see make soak T=postgres': 'postgres',
     'needs a witness without `join`; see tests/e2e/test_witness.py': 'config ticket',
-    'needs an API server; see tests/e2e/test_delegation.py': 'token',
     'needs a second cluster; see tests/e2e/test_site_failover.py': 'site',
     'needs a quorum disk, which no rig has; see tests/e2e/test_qdisk.py': 'disk',
     'needs another cluster manager; see tests/e2e/test_cutover.py': 'cutover',
