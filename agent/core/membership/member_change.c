@@ -391,6 +391,9 @@ bool member_change_is_local_turn(const struct core *c)
 {
 	unsigned int n;
 
+	/* A node without a view keeps no lease alive, and the others may need it for a quorum. */
+	if (!local_hb(c)->installed.epoch)
+		return true;
 	node_mask_for_each (n, c->membership.configured & ~c->membership.keyless &
 				       (node_bit(c->self) - 1)) {
 		const struct peer *p = &c->peers[n];
