@@ -148,9 +148,9 @@ quick: ##! build, lint and test the changed parts: make quick [BASE=main]
 LAB_TESTS := $(addprefix $(B)/test/test_,kernel_prog kernel_filter netns_kernel netns_kernel_prog story_netns_bpf_coexistence netns_kernel_life)
 # $(call pytest_vm,MODULES[,MARKERS]): KEEP=1 reuses running machines and leaves them running.
 pytest_vm = $(call pytest,-v -rs --durations=0 -m "vm$(if $(2), and $(2))" $(1:%=tests/lab/test_vm_%.py))
-check-kernel: $(PROGRAMS) $(LAB_TESTS) ## eBPF programs, watchdogs and DRBD's behaviour in virtual machines (root, 20 min)
+check-kernel: $(PROGRAMS) deb $(LAB_TESTS) ## eBPF programs, watchdogs, DRBD and aborted journals in virtual machines (root, 25 min)
 	$(needs) check
-	$(call pytest_vm,bpf watchdog drbd bond)
+	$(call pytest_vm,bpf watchdog drbd bond journal)
 check-vm: deb rpm ## the packages under systemd; power cuts of virtual machines with shared disks and a replicated volume (root, 7 min)
 	$(needs) check
 	$(call pytest_vm,package failover,not slow)

@@ -11,6 +11,7 @@
 #include "disk/scsi/scsi.h"
 #include "disk/scsi/sysfs.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/ext4.h"
 #include "lib/util/file.h"
 #include "lib/util/hash.h"
 #include "lib/util/mountinfo.h"
@@ -118,15 +119,16 @@ static bool is_mount_point_hidden(const char *path, int id)
 }
 
 /*
- * Returns whether the file system at `path` has shut down, as XFS does after a failed log write.
- * The mount options do not show that, but stat(2) fails.
+ * Returns whether the file system at `path` has shut down after a failed journal write, which the
+ * mount options may not show. On XFS, stat(2) fails.
  */
 static bool is_filesystem_shut_down(const char *path)
 {
 	struct statx st;
 
-	return statx(AT_FDCWD, path, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, STATX_TYPE, &st) < 0 &&
-	       errno == EIO;
+	if (statx(AT_FDCWD, path, AT_STATX_DONT_SYNC | AT_NO_AUTOMOUNT, STATX_TYPE, &st) < 0)
+		return errno == EIO;
+	return ext4_has_aborted(path);
 }
 
 /* The mount table has no links, but an account can replace a directory above a mount with one. */

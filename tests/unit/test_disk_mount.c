@@ -23,6 +23,7 @@
 
 #include "scsi_target.h"
 #include "include/lvm.h"
+#include "lib/util/ext4.h"
 #include "tests/unit/loop_device.h"
 #include "tests/unit/support.h"
 #include "tests/unit/test.h"
@@ -839,6 +840,35 @@ TEST(stop_kills_users_after_lazy_unmount, setup, teardown)
 	must_run(f, "umount -l $M");
 	assert_int_equal(stop_mount(f), MOUNT_DONE);
 	assert_non_null(strstr(f->errmsg, "killed sleep ("));
+}
+
+/* tests/lab/test_vm_journal.py covers the kernels whose mount options do not show the abort. */
+TEST(ext4_has_aborted_only_if_it_rejects_changes, setup, teardown)
+{
+	static const char record_error[] =
+		"cd /sys/fs/ext4/${L##*/}; echo test >trigger_fs_error; "
+		"until grep -q '[1-9]' errors_count; do sleep 0.01; done";
+	struct fixture *f = *state;
+	bool has_aborted;
+
+	if (access("/sys/fs/ext4", W_OK) < 0)
+		skip();
+	assert_int_equal(start_mount(f), MOUNT_DONE);
+	must_run(f, "fsfreeze --freeze $M");
+	has_aborted = ext4_has_aborted(f->mount_point);
+	must_run(f, "fsfreeze --unfreeze $M");
+	assert_false(has_aborted);
+
+	must_run(f, "mount -o remount,errors=continue $M");
+	must_run(f, record_error);
+	assert_int_equal(probe_mount(f), MOUNT_DONE);
+	must_run(f, "mount -o remount,ro $M");
+	assert_false(ext4_has_aborted(f->mount_point));
+
+	must_run(f, "mount -o remount,rw,errors=remount-ro $M");
+	must_run(f, record_error);
+	assert_true(ext4_has_aborted(f->mount_point) || run_script(f, "[ ! -w $M ]", NULL, 0) == 0);
+	assert_int_equal(probe_mount(f), MOUNT_GONE);
 }
 
 /* Failed I/O shuts XFS down (rule E14), and stat(2) then fails for each of its files. */

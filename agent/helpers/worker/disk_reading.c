@@ -6,6 +6,7 @@
 #include "agent/helpers/worker/worker.h"
 
 #include "include/store.h"
+#include "lib/util/ext4.h"
 #include "lib/util/mountinfo.h"
 
 #include <errno.h>
@@ -76,5 +77,7 @@ void system_disk_read_all(const char *state_directory,
 	(void)snprintf(path, sizeof path, "%s/" STATE_FILE, state_directory);
 	/* A file system that has become read-only after an error refuses O_RDWR. */
 	ret[SYSTEM_DISK_STATE].error = read_uncached_block(path, O_RDWR | O_NOFOLLOW);
+	if (!ret[SYSTEM_DISK_STATE].error && ext4_has_aborted(path))
+		ret[SYSTEM_DISK_STATE].error = EROFS;
 	ret[SYSTEM_DISK_PROGRAMS].error = read_uncached_block(program, O_RDONLY);
 }
