@@ -85,12 +85,14 @@ char *config_fetch_text(struct cli *cli)
 	static const size_t capacity = CONFIG_TEXT_MAX + 1;
 	char *all = calloc(1, capacity);
 	size_t at = 0, total = 1;
+	_cleanup_json_ json_t *hash = NULL; /* keeps all chunks from the same configuration */
 
 	if (!all)
 		(void)cli_report_error(cli, CLI_FAILED, "Error", "%s", strerror(errno));
 	while (all && at < total) {
 		_cleanup_json_ json_t *reply =
-			call_agent(cli, "ConfigGet", json_pack("{s:I}", "offset", (json_int_t)at),
+			call_agent(cli, "ConfigGet",
+				   json_pack("{s:I, s:O*}", "offset", (json_int_t)at, "hash", hash),
 				   CALL_TIMEOUT_US);
 		const char *text = field_get_string(reply, "text");
 
@@ -103,6 +105,7 @@ char *config_fetch_text(struct cli *cli)
 			return NULL;
 		}
 		at = (size_t)(stpcpy(all + at, text) - all);
+		hash = hash ?: json_incref(json_object_get(reply, "hash"));
 	}
 	return all;
 }

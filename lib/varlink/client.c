@@ -36,6 +36,7 @@ struct varlink_client {
 	/* The current call was made with the "more" flag, and further replies are still to come. */
 	bool more;
 	bool hides_output;
+	bool expects_exact_reply; /* to the current call */
 	struct varlink_buffer in;
 	size_t scanned;
 	char *error;
@@ -194,6 +195,15 @@ static bool is_allowed_in_dry_run(const char *method, const json_t *parameters)
 	return false;
 }
 
+/*
+ * Commands write these replies back, as the configuration or as paths. They contain no quotations
+ * (BK10), so hiding could only alter them. Only administrators may call these methods.
+ */
+static bool is_reply_written_back(const char *method)
+{
+	return strcmp(method, "ConfigGet") == 0 || strcmp(method, "UnitStep") == 0;
+}
+
 void varlink_set_audit_context(const char *user, const char *command)
 {
 	if (user)
@@ -232,6 +242,7 @@ static int send_call(struct varlink_client *client, const char *method, json_t *
 	n = strlen(text) + 1;
 	if (n > VARLINK_MESSAGE_MAX)
 		return -EMSGSIZE;
+	client->expects_exact_reply = is_reply_written_back(method);
 	r = send_all(client, text, n);
 	if (r < 0)
 		client->broken = r;
@@ -270,7 +281,7 @@ static int receive_message(struct varlink_client *client, ha_time deadline, json
 			return r;
 	}
 	text = client->in.data + client->in.start;
-	if ((client->hides_output || delegation_is_active()) &&
+	if ((client->hides_output || (delegation_is_active() && !client->expects_exact_reply)) &&
 	    !(text = public = quote_hide_in_json(text)))
 		return -ENOMEM;
 	message = json_loads(text, JSON_REJECT_DUPLICATES, NULL);

@@ -247,12 +247,17 @@ def test_role_gets_only_unused_addresses_of_the_subnets(c):
     c.run('n1', ENABLE)
     for n in 1, 2:
         c.run(f'n{n}', f'ip address add 10.0.0.5{n}/24 dev eth0')
+        c.run(f'n{n}', 'ip link add vpn up arp off type veth peer far; ip link set far up')
+        c.run(f'n{n}', f'ip address add 10.7.0.{n}/24 dev vpn')
     reasons = {
         '10.0.0.51/24': 'on n1, because it is in use',
         '10.0.0.52': 'it is in use',
         '10.0.0.254/24': 'it is in use',
         '10.0.0.103/8': 'another prefix length',
         '192.0.2.7/32': "none of the node's subnets",
+        '10.0.0.0': 'reserves it',
+        '10.0.0.255': 'reserves it',
+        '10.7.0.254/24': 'cannot check it',
     }
 
     def assert_refused(path, body, reason):
@@ -268,6 +273,20 @@ def test_role_gets_only_unused_addresses_of_the_subnets(c):
     job = c.wait_job(c.expect(200, 'POST', 'services/app/set', {'values': values})['job'])
     assert job['operation']['error']['name'] == 'NeedsRoot'
     c.operate('services/app/set', {'values': {'address': '10.0.0.100/24,10.0.0.103'}})
+
+
+@pytest.mark.slow
+def test_role_changes_no_other_text(c):
+    """The marks of hidden output (BK10) are ordinary characters in the configuration."""
+    note = '# Ask \u2039the network team\u203a first.\n'
+    text = c.path('n1', CONFIG).read_text().replace('"other";', '"other"; restarts = 2;')
+    c.path('n1', '/root/new').write_text(note + text)
+    c.run('n1', f'holdfast config apply new --yes; {ENABLE}')
+    c.operate('services/app/add', ADD)
+    c.operate('services/app/set', {'values': {'comment': '\u2039open'}})
+    c.operate('services/app/set', {'values': {'restarts': '3'}})
+    text = c.path('n1', CONFIG).read_text()
+    assert text.startswith(note) and 'comment = "\u2039open";' in text
 
 
 @pytest.mark.slow
