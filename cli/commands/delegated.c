@@ -21,6 +21,10 @@ static const char *find_objection(const json_t *answer, const char *prefix)
 		return "it is in none of the node's subnets";
 	if (prefix && strtoll(prefix, NULL, 10) != subnet_prefix)
 		return "the node's subnet has another prefix length";
+	if (field_get_bool(answer, "is_reserved"))
+		return "its subnet reserves it";
+	if (!field_get_bool(answer, "was_asked"))
+		return "the node cannot check it on that network";
 	return NULL;
 }
 

@@ -71,6 +71,16 @@ static int check_exclusion(struct settings_edit *edit, const struct exclusion_co
 				  old->name);
 }
 
+/* `together` uses the same key, so ending it would also end an order that root has set. */
+static int check_start_order(struct settings_edit *edit, const struct group_config *old,
+			     const struct group_config *next)
+{
+	if (old->n_start_after == 0 || old->start_same_node || !next->start_same_node)
+		return 0;
+	return settings_need_root(edit, "only root may change the start order of group %s",
+				  old->name);
+}
+
 /* The nodes of a database's group are those of its replicas. */
 static int check_database(struct settings_edit *edit, const struct config *before,
 			  const struct resource_config *database)
@@ -98,6 +108,8 @@ int settings_check_delegated_edit(struct settings_edit *edit, const struct confi
 			r = check_address(edit, before, &after->resources[i]);
 	for (uint8_t i = 0; r >= 0 && i < before->n_exclusions; i++)
 		r = check_exclusion(edit, &before->exclusions[i]);
+	for (uint16_t i = 0; r >= 0 && i < before->n_groups; i++)
+		r = check_start_order(edit, &before->groups[i], &after->groups[i]);
 	for (uint8_t i = 0; r >= 0 && i < before->n_databases; i++)
 		r = check_database(edit, before, &before->resources[before->databases[i].resource]);
 	return r;

@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <ifaddrs.h>
+#include <net/if.h>
 #include <netpacket/packet.h>
 #include <poll.h>
 #include <string.h>
@@ -100,7 +101,7 @@ int net_query_neighbour(const char *interface, int family, const void *address)
 
 		if (!in6 || strcmp(a->ifa_name, interface) != 0)
 			continue;
-		if (!link)
+		if (!link && !(a->ifa_flags & IFF_NOARP))
 			link = get_ethernet_link(a);
 		if (in6->sin6_family == AF_INET6 && IN6_IS_ADDR_LINKLOCAL(&in6->sin6_addr))
 			source = net_ip_from(AF_INET6, &in6->sin6_addr);

@@ -162,6 +162,9 @@ TEST(decisions_of_root_cannot_be_undone)
 	edit_as_root("apart1", "kind", "absolute");
 	assert_true(needs_root("postfix", "apart", NULL));
 
+	edit_as_root("postfix", "start_after", "web");
+	assert_true(needs_root("postfix", "together", "nginx"));
+
 	edit_as_root("postfix", "check", "/bin/true");
 	assert_true(needs_root("postfix", "check", NULL));
 	assert_true(needs_root("postfix", "check", "smtp"));

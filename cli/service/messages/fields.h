@@ -142,6 +142,16 @@ FIELD(journal_excerpt, TEXT, result) /* systemd's, of the last start */
 FIELD(journal_excerpt, STRINGS, lines)
 END
 
+/* "describe-lock" */
+MESSAGE(lock_query)
+FIELD(lock_query, TEXT, path)
+END
+
+MESSAGE(lock_state)
+FIELD(lock_state, FLAG, is_held)
+FIELD(lock_state, TEXT, holder) /* the first line of the file */
+END
+
 /* "query-address" */
 MESSAGE(address_query)
 FIELD(address_query, TEXT, address)   /* without a prefix length */
@@ -150,7 +160,9 @@ END
 
 MESSAGE(address_answer)
 FIELD(address_answer, FLAG, in_use) /* Another machine has answered. */
+FIELD(address_answer, FLAG, was_asked) /* The node could send the query. */
 FIELD(address_answer, FLAG, is_own) /* The node itself has the address. */
+FIELD(address_answer, FLAG, is_reserved) /* Its host part has only zeros, or only ones. */
 FIELD(address_answer, NUMBER, prefix) /* of the node's subnet that contains it, or 0 */
 END
 

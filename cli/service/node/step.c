@@ -6,12 +6,15 @@
 #include "cli/service/node/start.h"
 #include "include/net.h"
 #include "lib/proc/cgroup.h"
+#include "lib/util/file.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <string.h>
+#include <sys/file.h>
 
 #define JOURNAL_TIMEOUT_US (10 * USEC_PER_SEC)
 
@@ -260,6 +263,18 @@ static json_t *describe_timer(const struct step_call *call)
 	return json_pack("{s:I}", "stamp_us", (json_int_t)timer_read_stamp_us(call->unit));
 }
 
+static json_t *describe_lock(const struct step_call *call)
+{
+	const struct lock_query query = message_decode(lock_query, call->input);
+	_cleanup_close_ int fd = open(query.path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	bool is_held = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0;
+	char holder[64] = "";
+
+	if (is_held)
+		(void)file_read_line(query.path, holder, sizeof holder);
+	return message_json(lock_state, .is_held = is_held, .holder = holder);
+}
+
 static const uint8_t *get_address_bytes(const struct sockaddr *address)
 {
 	if (address->sa_family == AF_INET)
@@ -274,14 +289,17 @@ static void compare_with_interface(const struct net_fip_config *fip, const struc
 	const uint8_t *bytes = get_address_bytes(own->ifa_addr);
 	const uint8_t *mask = get_address_bytes(own->ifa_netmask);
 	size_t size = fip->family == AF_INET ? sizeof fip->address.v4 : sizeof fip->address.v6;
-	json_int_t prefix = 0;
+	json_int_t prefix = 0, host_ones = 0, host_bits;
 
 	answer->is_own |= memcmp(wanted, bytes, size) == 0;
 	for (size_t i = 0; i < size; i++) {
 		if ((wanted[i] ^ bytes[i]) & mask[i])
 			return;
 		prefix += __builtin_popcount(mask[i]);
+		host_ones += __builtin_popcount(wanted[i] & ~mask[i]);
 	}
+	host_bits = 8 * (json_int_t)size - prefix;
+	answer->is_reserved |= host_bits > 1 && (host_ones == 0 || host_ones == host_bits);
 	if (!(own->ifa_flags & IFF_LOOPBACK) && prefix > answer->prefix)
 		answer->prefix = prefix;
 }
@@ -302,8 +320,12 @@ static json_t *query_address(const struct step_call *call)
 			compare_with_interface(&fip, own, &answer);
 	freeifaddrs(all);
 	(void)snprintf(fip.interface, sizeof fip.interface, "%s", query.interface);
-	answer.in_use = net_new(&net) >= 0 && net_fip_locate(net, &fip, &location) >= 0 &&
-			net_query_neighbour(location.interface, fip.family, &fip.address) > 0;
+	if (net_new(&net) >= 0 && net_fip_locate(net, &fip, &location) >= 0) {
+		int r = net_query_neighbour(location.interface, fip.family, &fip.address);
+
+		answer.was_asked = r >= 0;
+		answer.in_use = r > 0;
+	}
 	(void)net_free(net);
 	return message_encode(address_answer, &answer);
 }
@@ -326,6 +348,7 @@ static json_t *run_step(const struct step_call *call, const json_t *parameters)
 		{"journal", read_journal},
 		{"settle", settle_unit},
 		{"describe-timer", describe_timer},
+		{"describe-lock", describe_lock},
 		{"query-address", query_address},
 		{"start", change_unit},
 		{"stop", change_unit},
