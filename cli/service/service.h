@@ -199,6 +199,11 @@ void service_choose_mount_options(struct service *s);
 /* Prints the limits in those profiles, and the options that a disk of the group lacks. */
 void service_print_limits(const struct service *s, FILE *out);
 
+/* ---- lock.c ---- */
+
+/* Exits if another `service add` is changing the nodes. The lock ends with this process. */
+void service_lock_additions(const struct service *s);
+
 /* ---- restart.c ---- */
 
 bool service_needs_restart(const struct service *s);

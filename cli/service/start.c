@@ -666,9 +666,10 @@ static bool retry_without_isolation(struct service *s)
 
 void service_carry_out_plan(struct service *s)
 {
-	/* Another command may have moved the data during the prompt, and the service uses them. */
-	if (s->migration &&
-	    (!service_is_config_active(s->cli, s->old_text) || service_volumes_have_changed(s)))
+	service_lock_additions(s);
+	/* Another command may have added the service, or moved its data, during the prompt. */
+	if (!service_is_config_active(s->cli, s->old_text) ||
+	    (s->migration && service_volumes_have_changed(s)))
 		cli_fail_exit(s->cli, CLI_FAILED, "Conflict",
 			      "the configuration has changed meanwhile. Repeat this command");
 	service_defer_signals();

@@ -172,6 +172,35 @@ def test_running_instance_survives_a_failed_addition(c):
 
 
 @pytest.mark.slow
+@pytest.mark.slow
+def test_overlapping_additions_leave_one_instance(c):
+    gate = 'ExecStop=/bin/sh -c "touch /var/stopping; until [ -e /var/go ]; do sleep 0.1; done"'
+    c.install_unit(f'ExecStart={SERVER} 8080\n{gate}')
+    c.run('n1', 'touch /var/go')
+    for node in 'n1', 'n2':
+        c.run(node, 'systemctl enable --now app')
+    first, same_node, other_node, late = terminals = [
+        c.terminal(node, f'{ADD} --local-data') for node in ('n1', 'n1', 'n2', 'n2')
+    ]
+    for terminal in terminals:
+        terminal.child.expect('Add and restart')
+
+    def assert_refused(terminal, reason):
+        terminal.child.sendline('y')
+        assert terminal.finish() == 1 and reason in terminal.output, terminal.output
+
+    first.child.sendline('y')
+    c.wait_for('n2', 'test -e /var/stopping')
+    assert_refused(same_node, 'in progress on this node')
+    assert_refused(other_node, 'in progress on n1')
+    c.run('n2', 'touch /var/go')
+    assert first.finish() == 0, first.output
+    assert_refused(late, 'changed meanwhile')
+    script = 'systemctl is-enabled app || true; systemctl is-active app || true'
+    states = [c.run(node, script).split() for node in ('n1', 'n2')]
+    assert states == [['disabled', 'active'], ['disabled', 'inactive']]
+
+
 def test_programs_and_agents_are_isolated(c):
     packet_socket = 'import socket; socket.socket(socket.AF_PACKET, socket.SOCK_RAW)'
     for node in 'n1', 'n2':
