@@ -107,6 +107,13 @@ story an owner that was unreachable and kept its group leaves a blind spot
 	record() = 1; entry 0 is UNREACHABLE from 10050ms for 1950ms
 	sum_of(0,60s).unplanned_us = 0; sum_of(0,60s).blind_us > 1900ms
 
+story an owner that was paused and kept its lease leaves a blind spot
+	web runs on n0; at 5s n1 logs AGENT_STALLED of n1 with arg[0]=2s; record() = 0
+	at 12s n0 logs AGENT_STALLED of n0 with arg[0]=2s
+	record() = 1; entry 0 is PAUSED from 10s for 2s; sum_of(0,60s).unplanned_us = 0
+	at 12s n0 logs LEASE_EXPIRED with arg[0]=1500ms; at 12s n0 has web GROUP_PARKED
+	at 13s n0 has web GROUP_UNPARKED; record() = 1; entry_of(0).kind = HISTORY_PARKING
+
 story a blackout counts from the last sign of life, if there is one
 	web runs on n0; at 900s n0 logs AGENT_STARTED with arg[0]=2 arg[1]=99
 	at 905s n0 has web GROUP_ONLINE; call reboot n0 2

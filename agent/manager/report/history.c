@@ -1105,6 +1105,21 @@ static void on_config_applied(struct pass *p)
 	}
 }
 
+/* Only the daemon is known to have paused. A pause that has ended the lease is an interruption. */
+static void on_daemon_paused(struct pass *p)
+{
+	int64_t start_us = time_before_event(p, p->event->arg[0]);
+
+	if (find_later(p, SLACK_US, is_lease_end))
+		return;
+	for_each_group(g, p->history)
+	{
+		if (is_owner(g, p->origin) && g->online && !g->open.start_us)
+			add_blind_spot(p->history, HISTORY_PAUSED, g->name,
+				       later_of(start_us, g->served_us), p->now_us);
+	}
+}
+
 static void on_event_about_peer(struct pass *p, struct history_node *node)
 {
 	const struct event *e = p->event;
@@ -1147,6 +1162,9 @@ static void on_node_event(struct pass *p)
 		break;
 	case EVENT_AGENT_STOPPED:
 		on_cluster_service_stopped(p);
+		break;
+	case EVENT_AGENT_STALLED:
+		on_daemon_paused(p);
 		break;
 	case EVENT_LEASE_VALID:
 		p->origin->lease_lost_us = 0;

@@ -31,6 +31,9 @@ static const struct {
 	[HISTORY_UNREACHABLE] =
 		{"unreachable",
 		 "its node was unreachable for a peer, and may have been for clients"},
+	[HISTORY_PAUSED] =
+		{"paused",
+		 "holdfastd got no CPU time on its node, so the service may have been paused too"},
 	[HISTORY_NO_RECORDS] =
 		{"no-records", "this node has no records of that time; another node may have them"},
 };
