@@ -185,7 +185,7 @@ $(B)/bin/holdfastd: $(B)/obj/agent/daemon/main.o $(call lib,$(DAEMON) $(addprefi
 $(B)/bin/holdfast-once: $(B)/obj/agent/helpers/admin/main.o $(call lib,agent/helpers/admin $(addprefix lib/,ipc net proc resource startup store util varlink) $(CONFIG) fence/run $(HB) $(CORE))
 	$(call link,$(EXPAT_LIBS))
 $(B)/bin/holdfast-work: $(B)/obj/agent/helpers/worker/main.o $(call lib,agent/helpers/worker agent/helpers/monitor $(addprefix lib/,ipc net proc util varlink) $(CONFIG) $(RESOURCE) $(CORE))
-	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson) $(EXPAT_LIBS))
+	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle) $(EXPAT_LIBS))
 $(B)/bin/holdfast-manager: $(B)/obj/agent/manager/main.o $(call lib,$(MANAGER) $(addprefix lib/,collect net proc site status store util varlink) $(CONFIG) hb/wire $(CORE))
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle) $(EXPAT_LIBS))
 PACEMAKER_TOOLS := attrd_updater cibadmin crm_attribute crm_master crm_mon crm_node crm_resource pacemakerd

@@ -272,4 +272,7 @@ bool config_is_local_address(const struct sockaddr_storage *to);
 /* Sets `purpose` in the resources of `core`, which must be otherwise complete (G20a). */
 void config_derive_purposes(const struct config *config, struct core_config *core);
 
+/* Returns a copy without the part that quotes the file, and so may contain a secret (BK11). */
+struct config_problem config_problem_unquote(struct config_problem problem);
+
 #endif

@@ -47,7 +47,7 @@ void config_report_mark_quotation(struct config_report *report, size_t offset)
 		report->problem[report->n - 1].quotation = offset;
 }
 
-static struct config_problem remove_quotation(struct config_problem problem)
+struct config_problem config_problem_unquote(struct config_problem problem)
 {
 	if (problem.quotation && problem.quotation < sizeof problem.text)
 		(void)snprintf(problem.text + problem.quotation,
@@ -92,7 +92,7 @@ const char *config_report_first_error(const struct config_report *report,
 		p++;
 	if (p < end)
 		(void)snprintf(ret, CONFIG_BRIEF_SIZE, "line %u: %.150s", p->line,
-			       remove_quotation(*p).text);
+			       config_problem_unquote(*p).text);
 	else
 		(void)snprintf(ret, CONFIG_BRIEF_SIZE, "it cannot be used on this node");
 	return ret;
@@ -105,9 +105,10 @@ void config_report_log(const struct config_report *report, const char *name)
 		enum log_level level = p->warning ? LOG_LEVEL_WARNING : LOG_LEVEL_ERR;
 
 		if (p->line)
-			log_at_level(level, "%s:%u: %s", name, p->line, remove_quotation(*p).text);
+			log_at_level(level, "%s:%u: %s", name, p->line,
+				     config_problem_unquote(*p).text);
 		else
-			log_at_level(level, "%s: %s", name, remove_quotation(*p).text);
+			log_at_level(level, "%s: %s", name, config_problem_unquote(*p).text);
 	}
 }
 

@@ -351,9 +351,14 @@ static int assign_table_key(struct settings_edit *edit, const char *object,
 
 static int report_invalid_text(struct settings_edit *edit, const struct config_report *report)
 {
-	for (size_t i = 0; i < report->n; i++)
-		if (!report->problem[i].warning)
-			return settings_refuse(edit, "%s", report->problem[i].text);
+	for (size_t i = 0; i < report->n; i++) {
+		struct config_problem problem = report->problem[i];
+
+		if (edit->is_delegated)
+			problem = config_problem_unquote(problem);
+		if (!problem.warning)
+			return settings_refuse(edit, "%s", problem.text);
+	}
 	return settings_refuse(edit, "out of memory");
 }
 

@@ -14,7 +14,14 @@ static const char *find_url_path(const char *url)
 	return strchr(url + strlen("https://"), '/') ?: "/";
 }
 
-/* The role can neither restore a program nor read a path, which may contain a secret. */
+static bool is_request_redirected(const struct monitor_config *old,
+				  const struct monitor_config *next)
+{
+	return next && (next->send || next->quit) &&
+	       (next->port != old->port || strcmp(next->address ?: "", old->address ?: "") != 0);
+}
+
+/* The role can neither restore a program, nor read a path or a request, which may be secret. */
 static int check_monitor(struct settings_edit *edit, const struct monitor_config *old, bool is_set)
 {
 	int i = config_find_monitor(edit->config, old->name);
@@ -22,6 +29,12 @@ static int check_monitor(struct settings_edit *edit, const struct monitor_config
 
 	if (old->type == MONITOR_SCRIPT && (!next || next->type != MONITOR_SCRIPT))
 		return settings_need_root(edit, "only root may replace the program of check %s",
+					  old->name);
+	if (is_request_redirected(old, next))
+		return settings_need_root(edit,
+					  "only root may send the hidden request of check %s to "
+					  "another address. You can set the address and the check "
+					  "together",
 					  old->name);
 	if (!old->url || !next || !next->url || strcmp(old->url, next->url) == 0)
 		return 0;

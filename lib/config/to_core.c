@@ -5,6 +5,7 @@
  */
 #include "lib/config/internal.h"
 #include "include/resource_type.h"
+#include "lib/util/digest.h"
 #include "lib/util/hash.h"
 
 #include <errno.h>
@@ -93,6 +94,23 @@ static uint64_t compute_objects_hash(const struct config *config)
 }
 
 /*
+ * The configure role chooses a part of the text and sees its hash, from which it could compute the
+ * secrets in the rest if that were FNV-1a. Version 0.10.0 needs FNV-1a, but rejects the role.
+ */
+static uint64_t compute_settings_hash(const struct config *config, const char *text)
+{
+	uint8_t digest[DIGEST_BYTES];
+	uint64_t hash = 0;
+
+	if (!config->configure_group)
+		return hash64(HASH64_INIT, text, strlen(text));
+	digest_sha256(text, strlen(text), digest);
+	for (size_t i = 0; i < sizeof hash; i++)
+		hash = hash << 8 | digest[i];
+	return hash;
+}
+
+/*
  * Computes the three configuration hashes. Keys that have their default value are left out of the
  * hashed text, so a later version of Holdfast that adds a key computes the same hash as long as
  * that key is not set.
@@ -105,7 +123,7 @@ int config_compute_hashes(struct config *config)
 
 	if (!text)
 		return -ENOMEM;
-	config->hash = hash64(HASH64_INIT, text, strlen(text));
+	config->hash = compute_settings_hash(config, text);
 	config->safety_hash = compute_safety_hash(config);
 	config->objects_hash = compute_objects_hash(config);
 	return 0;

@@ -149,6 +149,49 @@ TEST(a_hidden_path_stays_on_its_address)
 		       "InvalidSetting: holdfast set nginx 'check=http://10.0.0.100/(hidden)'");
 }
 
+TEST(a_hidden_request_stays_on_its_address_and_port)
+{
+	load();
+	edit_as_root("postfix", "check", "tcp:25");
+	edit_as_root("postfix", "expect", "250");
+	edit_as_root("postfix", "send", "SECRET");
+	assert_true(needs_root("postfix", "address", "10.0.0.111/24"));
+	assert_false(needs_root("postfix", "interval", "9s"));
+	assert_verdict("set", "postfix", "{'values': {'address': '10.0.0.111', 'check': 'tcp:26'}}",
+		       "holdfast set postfix address=10.0.0.111 check=tcp:26");
+	config = config_free(config);
+}
+
+TEST(an_error_does_not_quote_a_hidden_path)
+{
+	json_auto_t *request = json_pack("{s:s, s:s, s:{s:{s:s}}}", "operation", "set", "object",
+					 "nginx", "options", "values", "address", "fe80::5");
+	struct config_settings_error error;
+	struct operation operation;
+
+	load();
+	edit_as_root("nginx", "check", "http://10.0.0.100/SECRET");
+	assert_true(operation_prepare(config, text, request, &operation, &error) < 0);
+	assert_null(strstr(error.text, "SECRET"));
+	json_decref(operation.words);
+	config = config_free(config);
+}
+
+/* FNV-1a can be run backwards, and its lowest bit is the parity of the text's lowest bits. */
+TEST(the_hash_is_not_linear_while_the_role_is_on)
+{
+	unsigned int seen = 0;
+
+	load();
+	edit_as_root("cluster", "configure_group", "holdfast-configure");
+	for (char comment[] = "0"; *comment < 'z'; *comment += 2) {
+		edit_as_root("nginx", "comment", comment);
+		seen |= 1U << (config->hash & 1);
+	}
+	assert_int_equal(seen, 3);
+	config = config_free(config);
+}
+
 TEST(decisions_of_root_cannot_be_undone)
 {
 	load();
