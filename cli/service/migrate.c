@@ -298,9 +298,17 @@ static bool add_guards(struct service *s)
 /* Plans the configuration with the storage, from the text that is now in force. */
 static bool plan_with_storage(struct service *s)
 {
+	const struct plan checked = s->plan;
+
 	s->old_text = config_fetch_text(s->cli);
 	s->request.volumes_exist = true;
 	service_make_plan(s, "add-service");
+	/* The checks of the nodes and of the address hold only for that group. */
+	if (strcmp(s->plan.group, checked.group) != 0 ||
+	    s->plan.is_protected != checked.is_protected) {
+		s->plan = checked;
+		return fail(s, "the group of the service has changed meanwhile");
+	}
 	return service_apply_text(s->cli, s->plan.text, "--dry-run", PRINT_ON_FAILURE) ||
 	       fail(s, "the nodes did not accept the new configuration");
 }
