@@ -79,7 +79,13 @@ def download(*arguments):
         if sh(*command, check=False).returncode:  # the package lists are missing or out of date
             sh(*apt, 'update')
             sh(*command)
-        index = sh('apt-ftparchive', '--db', '../index.db', 'packages', '.', cwd=REPOSITORY).stdout
+        # An interrupted run can damage the database, so only a complete one is used again.
+        database, in_use = CACHE / 'index.db', CACHE / 'index-in-use.db'
+        in_use.unlink(missing_ok=True)
+        if database.exists():
+            database.rename(in_use)
+        index = sh('apt-ftparchive', '--db', str(in_use), 'packages', '.', cwd=REPOSITORY).stdout
+        in_use.rename(database)
         (CACHE / 'Packages').write_text(index, encoding='utf-8')
         os.replace(CACHE / 'Packages', REPOSITORY / 'Packages')
         done.touch()
