@@ -131,6 +131,14 @@ story a peer that has booted first has not watched the owner, which reports its 
 	at 951s n1 logs NODE_REACHABLE of n0; call reboot n1 7
 	record() = 2; entry 1 is BLACKOUT from 600s for 305s
 
+story this node's sign of life says nothing about an owner that it has not met since its boot
+	call remove_web no; at 1s n0 logs LEASE_VALID
+	at 1s n1 has web GROUP_ONLINE with arg[0]=CAUSE_START
+	at 700s n0 logs AGENT_STARTED with arg[0]=2 arg[1]=99; call reboot n0 2
+	at 900s n1 logs AGENT_STARTED with arg[0]=2 arg[1]=99 arg[2]=300s
+	at 905s n1 has web GROUP_ONLINE; call reboot n1 3; call last_sign_of_life 800s
+	record() = 3; entry 2 is BLACKOUT from 600s for 305s
+
 story a peer that has booted first does not make a blackout look like a restart of the owner
 	web runs on n0; at 5s n1 logs LEASE_VALID; at 900s n1 logs AGENT_STARTED with arg[0]=2 arg[1]=99
 	at 901s n0 logs AGENT_STARTED with arg[0]=2 arg[1]=99 arg[2]=301s

@@ -1264,8 +1264,10 @@ static void note_signs_of_life(struct pass *p)
 		if (at_us < h->now_us - HISTORY_ALIVE_US || at_us >= p->now_us || !self ||
 		    self->stopped || self->silent_us)
 			continue;
-		for (size_t i = 0; i < h->n_nodes; i++)
-			h->nodes[i].watched_us = later_of(h->nodes[i].watched_us, at_us);
+		/* A daemon does not miss a node that it has never met. */
+		for (struct history_node *node = h->nodes; node < h->nodes + h->n_nodes; node++)
+			if (node->heard_us >= self->started_us)
+				node->watched_us = later_of(node->watched_us, at_us);
 	}
 }
 
