@@ -127,6 +127,10 @@ class Delegation(Services):
         assert actual == status, f'{method} {path}: {reply}'
         return reply
 
+    def wait_revoked(self, token, node=1):
+        """An API server learns of a change through its cache of the status."""
+        self.wait('the revocation', lambda: self.ask('GET', 'jobs', None, token, node)[0] == 401)
+
     def wait_job(self, number, node=1):
         def ended():
             status, reply = self.ask('GET', f'jobs/{number}', node=node)
@@ -195,7 +199,8 @@ def test_every_operation_with_every_role(c):
     c.tokens['invented'] = c.tokens['view'][:-4] + 'zzzz'
     c.expect(200, 'GET', 'services', token='revoked', node=2)
     c.run('n1', 'holdfast token revoke revoked')
-    c.expect(401, 'GET', 'services', token='revoked', node=2)
+    for node in 1, 2:
+        c.wait_revoked('revoked', node)
     c.wait('the expiry', lambda: c.ask('GET', 'services', token='expired')[0] == 401)
     for least, method, path, body in REQUESTS:
         body = dry_run(body)
@@ -398,14 +403,14 @@ def test_revocation_reaches_a_node_after_a_partition(c):
     c.wait('n2 to lose quorum', lambda: not c.status('n2')['quorate'])
     c.wait_members('n1', ['n1', 'n3'])
     assert 'n2 is unreachable, and accepts the token' in c.run('n1', 'holdfast token revoke lost')
-    c.expect(401, 'GET', 'services', token='lost')
+    c.wait_revoked('lost')
 
     curl = f"curl --silent --insecure --oauth2-bearer {c.tokens['lost']}"
     url = f'https://127.0.0.1:{rig.PORT}{rig.V1}services/app/remove'
     assert json.loads(c.run('n2', f'{curl} -X POST {url}'))['error']['name'] == 'NoQuorum'
     c.block('n2', False)
     c.wait_healthy()
-    c.expect(401, 'GET', 'services', token='lost', node=2)
+    c.wait_revoked('lost', node=2)
 
 
 @pytest.mark.slow
@@ -424,4 +429,4 @@ def test_token_can_be_revoked_while_its_jobs_fill_the_queue(c):
     statuses = [c.ask('POST', f'services/{g}/start', token='operate')[0] for g in groups]
     assert statuses[0] == 200 and statuses[-1] != 200, statuses
     c.run('n1', 'holdfast token revoke operate')
-    c.expect(401, 'GET', 'jobs', token='operate')
+    c.wait_revoked('operate')
