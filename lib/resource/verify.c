@@ -19,6 +19,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
 #include "lib/util/mountinfo.h"
+#include "lib/util/utf8.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -203,9 +204,10 @@ static char **build_footprint_argv(struct resources *r, uint16_t index, enum ver
 /* Keeps the driver's text, which may be the only record of an action such as a kill (I6). */
 static void append_remark(struct verification *v, const char *remark)
 {
-	size_t n = strlen(v->text);
+	char earlier[sizeof v->text];
 
-	(void)snprintf(v->text + n, sizeof v->text - n, "%s%s", n ? "; " : "", remark);
+	memcpy(earlier, v->text, sizeof earlier);
+	utf8_format(v->text, sizeof v->text, "%s%s%s", earlier, *earlier ? "; " : "", remark);
 }
 
 /*
