@@ -60,7 +60,7 @@ needs     = $(Q)packaging/install-deps
 # environment or the command line. They follow our own flags, so they take precedence.
 ALL_CPPFLAGS = -I. -D_GNU_SOURCE -DHOLDFAST_VERSION='"$(VERSION)"' $(PKG_CFLAGS) $(CPPFLAGS)
 WARN     := -Wall -Wextra -Wshadow -Wstrict-prototypes -Wmissing-prototypes -Wconversion \
-            -Wswitch-enum -Wvla -Wformat=2 -Wundef $(if $(findstring clang,$(CC)),-Wno-c2x-extensions -Wno-microsoft-anon-tag) \
+            -Wswitch-enum -Wvla -Wformat=2 -Wundef $(if $(findstring clang,$(CC)),-Wno-microsoft-anon-tag) \
             -Werror=implicit-function-declaration -Werror=missing-prototypes $(if $(WERROR),-Werror)
 OPT      := $(if $(SAN),-O1 -g1,-O2 -g)
 # A second definition of _FORTIFY_SOURCE would cause a warning, and so would its use with -O0.
@@ -70,7 +70,9 @@ HARDEN   := $(FORTIFY) -fstack-protector-strong -fPIE
 # causes false conversion warnings.
 SAN_CFLAGS = -fsanitize=$(SAN) -fno-sanitize-recover=all -fno-omit-frame-pointer -ftrivial-auto-var-init=pattern \
             -Wno-conversion -Wno-sign-conversion
-ALL_CFLAGS = -std=gnu17 -fms-extensions $(OPT) $(WARN) $(HARDEN) $(if $(SAN),$(SAN_CFLAGS)) \
+# The compiler is asked once, when the first file is compiled, like pkg-config.
+DIALECT   = $(eval DIALECT := $(shell packaging/c-dialect '$(CC)'))$(DIALECT)
+ALL_CFLAGS = $(DIALECT) $(OPT) $(WARN) $(HARDEN) $(if $(SAN),$(SAN_CFLAGS)) \
             $(if $(COV),--coverage -DHF_COVERAGE) $(CFLAGS)
 # Test code compiles up to four times faster without optimization. _FORTIFY_SOURCE requires
 # optimization, so it is turned off as well.
@@ -154,7 +156,7 @@ $(B)/lib/libcli-service-observer.a: $(OBSERVER_BPF)/object.o
 $(B)/obj/agent/core.btf: agent/core/state.h packaging/declare-core-types | libraries
 	$(call say,BTF,$@)mkdir -p $(@D); set -o pipefail; \
 	$(BPF_CC) $(BTF_FLAGS) $(ALL_CPPFLAGS) -w -E $< | packaging/declare-core-types | \
-	$(BPF_CC) $(BTF_FLAGS) $(ALL_CPPFLAGS) -std=gnu17 -fms-extensions -O2 -g -w -MMD -MP -MF $@.d -MT $@ -emit-llvm -x c -c -o $@.bc - && \
+	$(BPF_CC) $(BTF_FLAGS) $(ALL_CPPFLAGS) $$(packaging/c-dialect $(BPF_CC)) -O2 -g -w -MMD -MP -MF $@.d -MT $@ -emit-llvm -x c -c -o $@.bc - && \
 	$(BPF_CC) -target bpf -g -Wno-override-module -x ir -c -o $@.o $@.bc && llvm-objcopy --dump-section .BTF=$@ $@.o /dev/null
 $(B)/obj/agent/core_layout.c: $(B)/obj/agent/core.btf
 	$(call say,GEN,$@)packaging/embed-file btf $< >$@

@@ -97,7 +97,7 @@ check-net: $(PROGRAMS) $(UNIT_TESTS) ## the cmocka tests that need the kernel: n
 $(B)/test/fence_pdu: $(B)/obj/tests/fence/fence_pdu.o
 	$(call own_link,$(FENCE_MODBUS_LIBS))
 $(B)/test/fence_ipmi_kernel.so: tests/fence/ipmi_kernel.c
-	$(call say,LD,$@)mkdir -p $(@D); $(CC) -std=gnu17 -O2 -Wall -Wextra -D_GNU_SOURCE -shared -fPIC -o $@ $<
+	$(call say,LD,$@)mkdir -p $(@D); $(CC) $(DIALECT) -O2 -Wall -Wextra -D_GNU_SOURCE -shared -fPIC -o $@ $<
 FENCE_TESTS := $(filter $(B)/bin/fence_%,$(PROGRAMS)) $(B)/test/fence_pdu $(B)/test/fence_ipmi_kernel.so
 check-fence: $(FENCE_TESTS) ## test the fence agents against device simulators and servers
 	$(needs) check

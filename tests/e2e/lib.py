@@ -189,7 +189,7 @@ def build_helper(name, *libraries):
     """Compiles tests/e2e/NAME.c if it has changed, and returns the path of the result."""
     program = os.path.join(BUILD, 'test', name)
     source = os.path.join(TOP, f'tests/e2e/{name}.c')
-    compiler = ['gcc', '-std=gnu17', '-D_GNU_SOURCE', '-I' + TOP]
+    compiler = ['gcc', '-std=gnu2x', '-D_GNU_SOURCE', '-I' + TOP]
     if name.endswith('.bpf'):
         headers = f'-idirafter/usr/include/{os.uname().machine}-linux-gnu'
         compiler = ['clang', '-target', 'bpf', '-mcpu=v3', '-g', '-c', headers]

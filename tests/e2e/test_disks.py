@@ -239,7 +239,7 @@ def test_nested_mounts(use_cluster):
 
 
 def build_scsi_target(path):
-    flags = '-std=gnu17', '-O2', '-D_GNU_SOURCE', f'-I{TOP}', '-shared', '-fPIC'
+    flags = '-std=gnu2x', '-O2', '-D_GNU_SOURCE', f'-I{TOP}', '-shared', '-fPIC'
     sh('gcc', *flags, '-o', path, f'{TOP}/tests/e2e/scsi_target.c')
 
 

@@ -186,7 +186,7 @@ def prepare_nodes(tree, policy):
         subprocess.run(
             [
                 'gcc',
-                '-std=gnu17',
+                '-std=gnu2x',
                 '-O2',
                 '-D_GNU_SOURCE',
                 '-static',

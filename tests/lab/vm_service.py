@@ -157,7 +157,7 @@ def install_ledger(nodes=NODES):
     """Installs the `ledger` service on `nodes`."""
     with tempfile.TemporaryDirectory() as directory:
         ledger = f'{directory}/ledger'
-        options = ('-std=gnu17', '-O2', '-D_GNU_SOURCE', '-static')
+        options = ('-std=gnu2x', '-O2', '-D_GNU_SOURCE', '-static')
         subprocess.run(['gcc', *options, '-o', ledger, f'{HERE}/ledger.c'], check=True)
         for i in nodes:
             lab.put(i, ledger, '/usr/local/sbin/ledger')

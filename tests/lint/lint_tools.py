@@ -14,7 +14,7 @@ from lint_cache import closure, included_files, snapshot
 
 LIBRARIES = 'libsystemd libnl-3.0 libconfig jansson gnutls libfreeipmi libmodbus libpq'.split()
 DEFINES = ['-I.', '-D_GNU_SOURCE', '-DHOLDFAST_VERSION="lint"']
-DIALECT = ['-std=gnu17', '-fms-extensions']
+DIALECT = ['-std=gnu2x', '-fms-extensions']
 # The clang-format version of Debian 12. Other versions format the same code differently.
 FORMAT_VERSION = '14'
 

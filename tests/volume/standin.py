@@ -277,7 +277,7 @@ class FakeStorage:
         ):
             os.makedirs(os.path.dirname(made), exist_ok=True)
             subprocess.run(
-                ['gcc', '-std=gnu17', '-O1', '-D_GNU_SOURCE', '-o', f'{made}.{os.getpid()}', *of],
+                ['gcc', '-std=gnu2x', '-O1', '-D_GNU_SOURCE', '-o', f'{made}.{os.getpid()}', *of],
                 check=True,
             )
             os.replace(f'{made}.{os.getpid()}', made)

@@ -2,6 +2,7 @@
 """Runs the simulator of promotable clones, and requires that it catches each mutant."""
 import glob
 import os
+import subprocess
 
 import pytest
 
@@ -45,10 +46,12 @@ def test_mutant_is_caught(name, tmp_path):
         source = f.read()
     assert source.count(old) == 1, f'update the mutant: {old!r} must occur once in {file}'
     (tmp_path / file).write_text(source.replace(old, new))
+    compiler = os.environ.get('CC', 'gcc')
+    dialect = subprocess.check_output([f'{TOP}/packaging/c-dialect', compiler], text=True).split()
     build = run_idle(
         [
-            os.environ.get('CC', 'gcc'),
-            *('-std=gnu17', '-fms-extensions', '-w', '-D_GNU_SOURCE', f'-I{TOP}'),
+            compiler,
+            *(*dialect, '-w', '-D_GNU_SOURCE', f'-I{TOP}'),
             *(['-fsanitize=address,undefined'] if 'address' in BUILD else []),
             *('-o', tmp_path / 'sim', tmp_path / file),
             *glob.glob(f'{BUILD}/obj/tests/sim/ocf/*.o'),
