@@ -71,8 +71,10 @@ def test_no_step_serves_a_hostile_account(use_cluster):
         for path in f'{HOME}/link', f'{HOME}/link/key', '/etc/shop/key':
             keys = dict.fromkeys(('path', 'directory', 'device'), path)
             keys |= {'units': ['shop.service'], 'volume': 'shop', 'paths': [path], 'seconds': 60}
+            keys['address'] = '10.0.0.100'
             context = {'state_directory': '/var/lib/holdfast', 'run_directory': '/run/holdfast'}
             call = {'unit': 'shop.service', 'step': step, 'input': keys, 'context': context}
+            call['run_directory'] = context['run_directory']
             tool = 'timeout 60 /usr/libexec/holdfast/holdfast-tool unit'
             reply = c.run('n1', f"echo '{json.dumps(call)}' | {tool} || test $? != 124")
             assert json.loads(reply).get('failure') != 'invalid step', step
