@@ -3,59 +3,58 @@
  * Keeps two `service add` commands apart. One of them would fail, and its undoing would start a
  * second instance of the other's service, or delete its volume.
  *
- * A command locks a file on its own node, and then asks every member whether another command holds
- * that lock there. Two commands may thus both give up, but a killed command leaves no lock behind.
+ * A command takes the lock of its own node, and then asks every member whether another command
+ * holds the lock there. Two commands may thus both give up, but a killed command leaves no lock
+ * behind. The lock is taken in a step, because an administrator need not be root.
  */
 #include "cli/call.h"
 #include "cli/service/service.h"
 #include "include/status.h"
 #include "lib/util/clock.h"
+#include "lib/util/file.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <string.h>
-#include <sys/file.h>
 #include <unistd.h>
 
-static _Noreturn void refuse(const struct service *s, const char *node)
+static void refuse_other_holder(const struct service *s, const char *node, const json_t *output,
+				const struct lock_holder *own)
 {
-	cli_fail_exit(s->cli, CLI_FAILED, "Busy",
-		      "nothing was changed, because another 'holdfast service add' is in progress "
-		      "on %s. Repeat this command when it has ended",
-		      node);
-}
+	const struct lock_holder holder = message_decode(lock_holder, output);
 
-static void lock_on_this_node(const struct service *s, const char *path, const char *holder)
-{
-	int fd = open(path, O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
-
-	if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) == 0 && ftruncate(fd, 0) == 0 &&
-	    dprintf(fd, "%s\n", holder) > 0)
-		return;
-	if (errno == EWOULDBLOCK)
-		refuse(s, "this node");
-	cli_fail_exit(s->cli, CLI_FAILED, "Error", "cannot lock %s: %s", path, strerror(errno));
+	if (*holder.name && strcmp(holder.name, own->name) != 0)
+		cli_fail_exit(s->cli, CLI_FAILED, "Busy",
+			      "nothing was changed, because another 'holdfast service add' is in "
+			      "progress on %s. Repeat this command when it has ended",
+			      node);
 }
 
 void service_lock_additions(const struct service *s)
 {
-	const char *path = message_format("%s.add-lock", s->cli->socket);
-	const char *holder = message_format("%d-%" PRIu64, getpid(), (uint64_t)clock_wall_us());
-	const json_t *status, *node;
+	struct lock_holder own = {
+		.pid = getpid(),
+		.name = message_format("service-add-%d-%" PRIu64, getpid(),
+				       (uint64_t)clock_wall_us()),
+	};
+	const json_t *output, *status, *node;
 
-	lock_on_this_node(s, path, holder);
+	own.fd = file_create_memfd(own.name, "", 0); /* stays open until this process ends */
+	if (own.fd < 0)
+		cli_fail_exit(s->cli, CLI_FAILED, "Error", "cannot create a lock: %s",
+			      strerror((int)-own.fd));
+	output = service_run_step(s, NULL, "", "take-lock", message_encode(lock_holder, &own));
+	if (!output)
+		cli_fail_exit(s->cli, CLI_FAILED, "Error",
+			      "nothing was changed, because this node could not lock out other "
+			      "'holdfast service add' commands");
+	refuse_other_holder(s, "this node", output, &own);
 	status = call_get_status(s->cli);
 	field_each (node, status, "nodes") {
 		const char *name = field_get_string(node, "name");
-		struct lock_state lock;
 
-		if (!field_equals(node, "state", "member"))
-			continue;
-		lock = message_decode(lock_state,
-				      service_try_step(s, name, "", "describe-lock",
-						       message_json(lock_query, .path = path)));
-		if (lock.is_held && strcmp(lock.holder, holder) != 0)
-			refuse(s, name);
+		if (field_equals(node, "state", "member"))
+			refuse_other_holder(s, name,
+					    service_try_step(s, name, "", "describe-lock", NULL),
+					    &own);
 	}
 }

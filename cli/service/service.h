@@ -133,8 +133,8 @@ json_t *service_apply_text(struct cli *cli, const char *text, const char *option
 bool service_is_config_active(struct cli *cli, const char *expected);
 
 /*
- * Calls UnitStep, and takes ownership of `input`, which may be NULL. Returns the step's output, or
- * NULL after printing the error.
+ * Calls UnitStep on `node`, or on this node if that is NULL. Takes ownership of `input`, which may
+ * be NULL. Returns the step's output, or NULL after printing the error.
  */
 const json_t *service_run_step(const struct service *s, const char *node, const char *unit,
 			       const char *step, json_t *input);

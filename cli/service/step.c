@@ -62,7 +62,8 @@ const json_t *service_run_step(const struct service *s, const char *node, const 
 				 "output");
 	if (!json_object_get(output, "failure"))
 		return output;
-	text_printf(s->cli->err, "%s: %s\n", node, field_get_string(output, "failure"));
+	text_printf(s->cli->err, "%s: %s\n", node ?: "this node",
+		    field_get_string(output, "failure"));
 	return NULL;
 }
 

@@ -172,7 +172,6 @@ def test_running_instance_survives_a_failed_addition(c):
 
 
 @pytest.mark.slow
-@pytest.mark.slow
 def test_overlapping_additions_leave_one_instance(c):
     gate = 'ExecStop=/bin/sh -c "touch /var/stopping; until [ -e /var/go ]; do sleep 0.1; done"'
     c.install_unit(f'ExecStart={SERVER} 8080\n{gate}')
@@ -201,6 +200,28 @@ def test_overlapping_additions_leave_one_instance(c):
     assert states == [['disabled', 'active'], ['disabled', 'inactive']]
 
 
+@pytest.mark.slow
+def test_administrator_who_is_not_root_adds_a_service_after_a_killed_addition(use_cluster):
+    c = use_cluster(Services(3)).up()
+    c.create_cluster(f'agent = {{ admin_group = "games"; }};{CLUSTER}')
+    gate = 'ExecStop=/bin/sh -c "touch /var/stopping; until [ -e /var/go ]; do sleep 0.1; done"'
+    c.install_unit(f'ExecStart={SERVER} 8081\n{gate}', 'slow')
+    c.install_unit()
+    c.run('n1', 'touch /var/go')
+    for node in 'n1', 'n2':
+        c.run(node, 'systemctl enable --now slow')
+    killed = c.terminal('n1', 'holdfast service add slow --local-data --yes')
+    c.wait_for('n2', 'test -e /var/stopping')
+    add = f'runuser -u games -- {ADD} --local-data --yes'
+    c.refuses(add, 'in progress on this node')
+    c.run('n1', 'pkill -KILL -x holdfast')
+    killed.finish()
+    c.run('n2', 'touch /var/go')
+    c.run('n1', add)
+    c.expect_answer('10.0.0.100:8080', 'n1')
+
+
+@pytest.mark.slow
 def test_programs_and_agents_are_isolated(c):
     packet_socket = 'import socket; socket.socket(socket.AF_PACKET, socket.SOCK_RAW)'
     for node in 'n1', 'n2':

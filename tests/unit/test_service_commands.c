@@ -57,7 +57,7 @@ FAKE(json_t *, call_get_status)(struct cli *)
 {
 	return parse_json(format_text(
 		"{'self': 'n1', 'nodes': [{'name': 'n1', 'can_host': true, 'status': 'Online'}, "
-		"{'name': 'n2', 'can_host': true, 'status': 'Online'}, "
+		"{'name': 'n2', 'can_host': true, 'status': 'Online', 'state': 'member'}, "
 		"{'name': 'n3', 'status': 'Offline'}], "
 		"'groups': [{'name': 'app', 'status': 'Online', 'current': 'n1', "
 		"'nodes': ['n1', 'n2']}], "
@@ -180,10 +180,26 @@ TEST(addition_sets_its_keys_although_the_witness_is_offline)
 	cluster = (struct cluster){0};
 	assert_has(run(ADD " --local-data", CLI_OK, ""),
 		   "plan add-service read_only_shares local_data\n"
-		   "n1 describe-profile\nn2 describe-profile\napply add-service\n");
+		   "n1 describe-profile\nn2 describe-profile\n"
+		   "n1 take-lock\nn2 describe-lock\napply add-service\n");
 	assert_has(actions, "local_data check of app.service\n");
 	assert_has(actions, "apply complete-service\n");
 	assert_lacks(run(ADD, CLI_OK, ""), "local_data");
+}
+
+TEST(addition_changes_nothing_without_the_lock)
+{
+	static const char *const outputs[] = {
+		"{'n1 take-lock': {'name': 'other'}}",
+		"{'n1 take-lock': null}",
+		"{'n2 describe-lock': {'name': 'other'}}",
+	};
+
+	EACH (output, outputs) {
+		cluster = (struct cluster){.outputs = *output};
+		assert_lacks(run(ADD, CLI_FAILED, "nothing was changed"), "apply");
+		assert_lacks(actions, "claim");
+	}
 }
 
 TEST(isolation_is_chosen_without_a_question)

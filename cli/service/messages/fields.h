@@ -142,14 +142,11 @@ FIELD(journal_excerpt, TEXT, result) /* systemd's, of the last start */
 FIELD(journal_excerpt, STRINGS, lines)
 END
 
-/* "describe-lock" */
-MESSAGE(lock_query)
-FIELD(lock_query, TEXT, path)
-END
-
-MESSAGE(lock_state)
-FIELD(lock_state, FLAG, is_held)
-FIELD(lock_state, TEXT, holder) /* the first line of the file */
+/* The input and output of "take-lock", and the output of "describe-lock". */
+MESSAGE(lock_holder)
+FIELD(lock_holder, TEXT, name) /* unique in the cluster; empty if the lock is free */
+FIELD(lock_holder, NUMBER, pid)
+FIELD(lock_holder, NUMBER, fd) /* of a memfd with that name */
 END
 
 /* "query-address" */

@@ -23,6 +23,12 @@ void unit_release(const char *unit);
 #define DROP_IN_DIRECTORY "/etc/systemd/system/%.255s.d"
 #define DROP_IN		  DROP_IN_DIRECTORY "/holdfast.conf"
 
+/* ---- lock.c ---- */
+
+/* Both return the command that now holds this node's lock for `service add`, as a lock_holder. */
+json_t *lock_describe(const char *run_directory);
+json_t *lock_take(const char *run_directory, const struct lock_holder *candidate);
+
 /* ---- order.c ---- */
 
 /*

@@ -6,15 +6,12 @@
 #include "cli/service/node/start.h"
 #include "include/net.h"
 #include "lib/proc/cgroup.h"
-#include "lib/util/file.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <string.h>
-#include <sys/file.h>
 
 #define JOURNAL_TIMEOUT_US (10 * USEC_PER_SEC)
 
@@ -265,14 +262,12 @@ static json_t *describe_timer(const struct step_call *call)
 
 static json_t *describe_lock(const struct step_call *call)
 {
-	const struct lock_query query = message_decode(lock_query, call->input);
-	_cleanup_close_ int fd = open(query.path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-	bool is_held = fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) < 0;
-	char holder[64] = "";
+	return lock_describe(call->run_directory);
+}
 
-	if (is_held)
-		(void)file_read_line(query.path, holder, sizeof holder);
-	return message_json(lock_state, .is_held = is_held, .holder = holder);
+static json_t *take_lock(const struct step_call *call)
+{
+	return lock_take(call->run_directory, &message_decode(lock_holder, call->input));
 }
 
 static const uint8_t *get_address_bytes(const struct sockaddr *address)
@@ -349,6 +344,7 @@ static json_t *run_step(const struct step_call *call, const json_t *parameters)
 		{"settle", settle_unit},
 		{"describe-timer", describe_timer},
 		{"describe-lock", describe_lock},
+		{"take-lock", take_lock},
 		{"query-address", query_address},
 		{"start", change_unit},
 		{"stop", change_unit},
