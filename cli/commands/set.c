@@ -443,6 +443,35 @@ static const char *find_node_to_return_to(const struct setting_change *change, c
 							   : find_owner(change->status, name);
 }
 
+/* A warning, such as that of a failed start, does not keep a group from a node. */
+static bool is_start_blocked(const json_t *group, const char *node)
+{
+	const json_t *unmet;
+
+	field_each (unmet, group, "unmet_prerequisites")
+		if (field_equals(unmet, "node", node) &&
+		    (field_equals(unmet, "reason", "missing") ||
+		     field_equals(unmet, "reason", "link")))
+			return true;
+	return false;
+}
+
+/* A node reports the obstacles of the withdrawn configuration until it has checked again. */
+static void wait_for_former_owner(const struct setting_change *change, const char *name)
+{
+	struct cli quiet = cli_copy_quiet(change->cli);
+	const char *owner = find_owner(change->status, name);
+	const ha_time began = clock_boottime();
+
+	while (ha_time_since(clock_boottime(), began) < IDLE_MAX_US) {
+		_cleanup_json_ json_t *status = call_get_status(&quiet);
+
+		if (!is_start_blocked(field_find_by_name(status, "groups", name), owner))
+			return;
+		(void)poll(NULL, 0, POLL_MS);
+	}
+}
+
 /* Restores the old text, under which the group ran, and exits. */
 static _Noreturn void undo_change(const struct setting_change *change, const json_t *status,
 				  const char *group)
@@ -454,13 +483,18 @@ static _Noreturn void undo_change(const struct setting_change *change, const jso
 	inner.out = cli_progress_stream(cli);
 	text_printf(cli->err, "Group %s does not run with the change:\n", group);
 	print_problems(cli, status, group);
+	/* Otherwise the group would start on the first node that becomes able to run it. */
+	(void)run_group_command(cli, "stop", group, NULL);
 	if (config_apply_edit(&inner, change->args,
 			      &(struct config_edit){.text = change->old_text,
 						    .base = field_get_string(change->edit, "text"),
 						    .is_confirmed = true},
-			      &result) != CLI_OK)
+			      &result) != CLI_OK) {
+		(void)run_group_command(cli, "start", group, NULL);
 		cli_fail_exit(cli, CLI_FAILED, "NotUndone",
 			      "the change could not be undone. Check: holdfast status");
+	}
+	wait_for_former_owner(change, group);
 	/* The start clears the failures that the change has caused. */
 	if (!run_group_command(cli, "start", group, find_node_to_return_to(change, group)) &&
 	    !run_group_command(cli, "start", group, NULL))

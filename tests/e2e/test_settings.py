@@ -119,8 +119,17 @@ def test_change_that_keeps_a_service_down_is_undone(c):
     assert config_files(c) == before
     assert (service(c, 'app')['condition'], service(c, 'app')['node']) == ('online', 'n2')
 
+    # While its systemd reloads, n2 still reports the missing unit after n1 has recovered.
+    generator = '/etc/systemd/system-generators/slow'
+    c.run('n2', f'install -D /dev/null {generator}')
+    c.write('n2', generator, '#!/bin/sh\nsleep 1\n')
     assert 'was undone' in c.run('n1', 'holdfast set app unit=typo.service --yes', status=1)
     assert config_files(c) == before and service(c, 'app')['node'] == 'n2'
+
+    # The command does not name the first node of a group, so nothing else may start it earlier.
+    c.run('n1', 'holdfast set app nodes=n2,n1 --yes')
+    assert 'was undone' in c.run('n1', 'holdfast set app unit=typo.service --yes', status=1)
+    assert service(c, 'app')['node'] == 'n2'
 
 
 def test_service_can_be_left_down_after_a_crash(c):
