@@ -72,7 +72,8 @@ def nodes(machines):
 
 
 def wait_writable(i, directory):
-    script = f'mountpoint -q {directory} && touch {directory}/probe && echo yes'
+    """Creates a new file, because Linux 6.1 can touch an existing one after an abort."""
+    script = f'mountpoint -q {directory} && mktemp -p {directory}'
     wait(f'{directory} to be writable', lambda: guest(i, script, check=False))
 
 
