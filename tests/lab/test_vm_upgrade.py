@@ -44,7 +44,7 @@ echo 'server {{ listen 80; return 200 $hostname; }}' >/etc/nginx/sites-available
 install /bin/true /etc/holdfast/notify
 systemctl disable --now nginx; systemctl enable holdfast; systemctl enable --now holdfast-notify'''
 SERVERS = 'pgrep -ox nginx; pgrep -ox postgres; pgrep -x ledger; cat /proc/sys/*/random/boot_id'
-CHECKSUM = 'cksum /usr/sbin/holdfastd'  # Until the next release, both have the same version.
+CHECKSUM = 'cksum /usr/sbin/holdfastd'  # Between releases, both have the same version.
 NOTIFIER = 'systemctl show -P MainPID holdfast-notify'
 
 
