@@ -22,6 +22,25 @@ story a large cluster waits at start-up for a missing node (V3)
 	many nodes start; isolate n8; not within 100ms n0 has a view
 	within 100ms n0 has a view; n0.view.members = {n0,n1,n2,n3,n4,n5,n6,n7}
 
+define the whole network fails
+	cluster of 3; configure timeout_us=100ms lease_us=120ms; boot all; within 1s g0 on n0
+	wait 10s; isolate all; wait 1s; not n0 has a view
+
+story the nodes form a view at once when all are back from an outage (V3)
+	the whole network fails; restore all; within 50ms n0 has a view; n0.view.members = all_nodes()
+
+story the nodes wait if the network flaps (V3)
+	the whole network fails; restore all; within 50ms n0 has a view
+	isolate all; wait 1s; restore all; not within 100ms n0 has a view; within 100ms n0 has a view
+
+story the nodes wait after an outage while one of them is missing (V3)
+	the whole network fails; restore all; isolate n0; not within 100ms n1.view.members != {}
+	within 100ms n1.view.members = {n1,n2}
+
+story the nodes wait after an outage in which one of them has restarted (V3)
+	the whole network fails; boot n2; wait 1s; restore all; not within 100ms n0 has a view
+	within 100ms n0 has a view; n0.view.members = all_nodes()
+
 story a node that joins a running cluster is not reported as isolated
 	cluster of 3; within 500ms g0 on n0
 	power off n2; wait 5s; boot n2; wait 5s; no event NODE_ISOLATED

@@ -11,6 +11,9 @@
 
 #include <string.h>
 
+/* A node that needs a new view this soon after it has regained one is on a flapping network. */
+#define FLAPPING_US (10 * USEC_PER_SEC)
+
 /*
  * Returns the end of the grace period in which the groups, resources or monitors of member `n` may
  * differ from ours. The period gives both nodes time to apply a new configuration (C3).
@@ -327,18 +330,23 @@ static bool all_propose_same_members(const struct core *c)
 }
 
 /*
- * Returns whether all nodes of a large cluster are present and none of them has a view. The first
- * view can then be formed without delay, because there are no further nodes to wait for (V3). Small
- * clusters always wait, since their timeouts are short.
+ * Returns whether all nodes are present and none of them has a view. A view can then be formed
+ * without delay, because there are no further nodes to wait for (V3). A small cluster has short
+ * timeouts, so it skips the wait only after a network outage, when no daemon has just started. On
+ * a flapping network it always waits, because new views would keep a congested link busy (D9).
  */
-static bool is_large_full_cold_start(const struct core *c)
+static bool may_skip_stability_wait(const struct core *c)
 {
+	bool is_small = c->cfg.n_nodes <= SMALL_CLUSTER_MAX;
 	unsigned int n;
 
-	if (c->cfg.n_nodes <= SMALL_CLUSTER_MAX)
+	if (is_small && ha_time_since(c->now, c->membership.quorate_since) < FLAPPING_US)
 		return false;
 	node_mask_for_each (n, local_hb(c)->proposed) {
-		if (c->peers[n].header.installed.epoch)
+		const struct peer *p = &c->peers[n];
+
+		if (p->header.installed.epoch ||
+		    (is_small && p->header.incarnation != p->member_incarnation))
 			return false;
 	}
 	return local_hb(c)->proposed == votes_all_nodes(c);
@@ -370,7 +378,7 @@ static ha_time membership_agreed_at(const struct core *c)
 
 	if (!local_hb(c)->proposed || !all_propose_same_members(c))
 		return HA_TIME_NEVER;
-	if (is_large_full_cold_start(c))
+	if (may_skip_stability_wait(c))
 		return HA_TIME_ZERO;
 	node_mask_for_each (n, local_hb(c)->proposed & ~node_bit(c->self))
 		at = ha_time_max(at, peer_stable_at(c, n));
@@ -489,7 +497,7 @@ static ha_time earliest_proposal_time(const struct core *c)
 	if (!votes_is_majority(c, local_hb(c)->proposed) &&
 	    ha_time_before(c->now, c->membership.stragglers_until))
 		return c->membership.stragglers_until;
-	if (proposal_only_removes_nodes(c, local_hb(c)->proposed) || is_large_full_cold_start(c))
+	if (proposal_only_removes_nodes(c, local_hb(c)->proposed) || may_skip_stability_wait(c))
 		return HA_TIME_ZERO;
 	return ha_time_add(single_node ? c->membership.active_since : c->membership.proposed_since,
 			   c->cfg.timeout_us);
