@@ -29,7 +29,7 @@ Instance = collections.namedtuple('Instance', 'node started')
 
 
 def read_timers():
-    text = guest(WITNESS, 'holdfast config show')
+    text = guest(1, 'holdfast config show')
     timers = dict(DRBD_TIMERS)
     for key in 'interval', 'timeout', 'lease', 'stall_timeout', 'failover_delay', 'park_timeout':
         number, unit = re.search(rf'\b{key} = "(\d+)(ms|s|m)"', text).groups()
@@ -57,7 +57,7 @@ def cut_power(i):
 
 
 def move_group(owner):
-    guest(WITNESS, f'holdfast group move mariadb vm{3 - owner} --wait')
+    guest(owner, f'holdfast group move mariadb vm{3 - owner} --wait')
 
 
 def always(*_):
