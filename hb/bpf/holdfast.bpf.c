@@ -197,19 +197,33 @@ PACKET_INLINE int is_ip_header_at_data(struct __sk_buff *skb, const struct l3_he
 	return differ == 0;
 }
 
+enum l3_class { L3_OTHER, L3_BLOCKED, L3_PROBE };
+
+/* The copy of the headers must be off the stack before probe_receive() runs. */
+PROBE_NOINLINE enum l3_class classify_l3_packet(struct __sk_buff *skb, struct kernel_state *s)
+{
+	struct l3_headers headers = {};
+	struct packet p;
+
+	if (!parse_l3_packet(skb, &headers, &p))
+		return L3_OTHER;
+	if (filter_drops_packet(s, FILTER_IN, &p))
+		return L3_BLOCKED;
+	if (packet_may_be_probe(s, &p) && is_ip_header_at_data(skb, &headers))
+		return L3_PROBE;
+	return L3_OTHER;
+}
+
 SEC("tc")
 int hf_ingress_l3(struct __sk_buff *skb)
 {
 	struct kernel_state *s = lookup_node_state();
-	struct l3_headers headers = {};
-	struct packet p;
+	enum l3_class class = s ? classify_l3_packet(skb, s) : L3_OTHER;
 
-	if (!s || !parse_l3_packet(skb, &headers, &p))
-		return TC_ACT_UNSPEC;
-	if (filter_drops_packet(s, FILTER_IN, &p))
+	if (class == L3_BLOCKED)
 		return count_and_drop_packet(s, KERNEL_COUNT_DROPPED_IN);
-	if (packet_may_be_probe(s, &p) && is_ip_header_at_data(skb, &headers))
-		return probe_receive(skb, s, 0, p.type == PACKET_IPV6);
+	if (class == L3_PROBE)
+		return probe_receive(skb, s, 0, PACKET_BE16((__u16)skb->protocol) == PACKET_IPV6);
 	return TC_ACT_UNSPEC;
 }
 
