@@ -145,7 +145,7 @@ quick: ##! build, lint and test the changed parts: make quick [BASE=main]
 	$(needs) check lint
 	$(Q)BUILD=$(B) BASE=$(BASE) tests/quick
 
-LAB_TESTS := $(addprefix $(B)/test/test_,kernel_prog kernel_filter netns_kernel netns_kernel_prog story_netns_bpf_coexistence netns_kernel_life)
+LAB_TESTS := $(addprefix $(B)/test/test_,bpf_prog bpf_filter netns_bpf netns_bpf_prog story_netns_bpf_coexistence netns_bpf_lifecycle)
 # $(call pytest_vm,MODULES[,MARKERS]): KEEP=1 reuses running machines and leaves them running.
 pytest_vm = $(call pytest,-v -rs --durations=0 -m "vm$(if $(2), and $(2))" $(1:%=tests/lab/test_vm_%.py))
 check-kernel: $(PROGRAMS) deb $(LAB_TESTS) ## eBPF programs, watchdogs, DRBD and aborted journals in virtual machines (root, 25 min)
