@@ -125,3 +125,8 @@ story a witness that is left out counts again when a node fails (WT13)
 	started; set disk_slow[n2]=yes; n0 requests GROUP_MOVE of g0 to n1; wait 4s
 	n0.view.members = {n0,n1}; g0 on n1
 	set disk_slow[n2]=no; call finish_write n2; power off n1; wait 500ms; g0 on n0
+
+story the nodes and the witness form a view at once after an outage (V3)
+	cluster of 3 with 1 witness; n2 has no key; configure timeout_us=100ms lease_us=120ms
+	it comes up; wait 10s; isolate all; wait 1s; n0.view.members = {}
+	restore all; within 50ms n0.view.members = {n0,n1,n2}
