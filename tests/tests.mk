@@ -170,6 +170,10 @@ check-manual-mode: deb ## stock MariaDB on real DRBD and two machines, through p
 check-upgrade: deb ## upgrade from the previous release's packages and roll back, in virtual machines under client load (root, 10 to 30 min)
 	$(needs) check
 	$(call pytest_vm,upgrade) -rP
+check-week: deb ## a week in the life of the README's cluster and of a single server, in virtual machines (root, 45 min)
+	$(needs) check
+	$(Q)packaging/make-packages $(B)/packages 13
+	$(call pytest_vm,week) -rP
 check-selinux: deb ## the quick start and a replicated service in virtual machines with SELinux enforcing [POLICY=TARBALL] (root, 10 min)
 	$(needs) check
 	$(call pytest_vm,selinux)
@@ -179,7 +183,7 @@ check-ansible: deb ## create, reconfigure and upgrade a cluster of virtual machi
 check-release: ## install build/release on virtual machines; power cut, upgrade, rollback and purge (root, after make release; 25 min)
 	$(needs) check
 	$(call pytest_vm,release)
-.PHONY: check-release check-selinux check-upgrade
+.PHONY: check-release check-selinux check-upgrade check-week
 check-nfs: $(PROGRAMS) ## the NFS server with kernel clients in virtual machines: make check-nfs [FAULTS=30] (root, 30 min)
 	$(needs) check
 	$(call pytest_vm,nfs)

@@ -6,14 +6,12 @@ Each machine is a cluster of one node. Its disks fail writes only for a moment, 
 check can notice the fault.
 """
 import json
-import os
-import pathlib
-import shutil
 
 import pytest
 
+from vm_debian import boot_kernel
 from vm_mariadb import DISK, PACKAGES, in_parallel
-from vm_service import guest, install, lab, status, wait
+from vm_service import guest, install, status, wait
 
 pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(1800)]
 
@@ -30,22 +28,6 @@ groups = ( {GROUP.format('ext4')}, {GROUP.format('xfs')} );
 
 def table(name, target='linear', options=''):
     return f'0 {SECTORS} {target} {DISK} {DEVICES.index(name) * SECTORS} {options}'
-
-
-def boot_kernel(i, release):
-    """Boots the machine's present system with the kernel of another Debian release."""
-    options = {**lab.options(i), 'release': release}
-    modules = max(pathlib.Path(lab.image(options), 'kernel/lib/modules').iterdir())
-    # Copying the modules into an emulated machine would take minutes.
-    shared = f'{lab.vmdir(i)}/share/modules'
-    shutil.copytree(modules, shared, symlinks=True, copy_function=os.link)
-    guest(i, f'ln -s /share/modules /usr/lib/modules/{modules.name}; sync')
-    lab.power(i, 'off')
-    pathlib.Path(lab.vmdir(i), 'vm.json').write_text(json.dumps(options), encoding='ascii')
-    lab.power(i, 'on')
-    lab.wait_started(i)
-    guest(i, 'until mountpoint -q /share; do sleep 0.2; done')
-    assert guest(i, 'uname -r').strip() == modules.name
 
 
 def prepare(i):

@@ -12,6 +12,7 @@ import random
 import re
 import select
 import subprocess
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 
@@ -118,12 +119,12 @@ def dropping(*matches):
         f'chain {hook} {{ type filter hook {hook} priority 0; {rules}}}\n'
         for hook in ('prerouting', 'postrouting')
     )
-    table = f'table bridge fault {{\n{chains}}}\n'
-    subprocess.run(lab.ns('nft -f -'), input=table, text=True, check=True)
+    table = f'table bridge fault{threading.get_native_id()}'
+    subprocess.run(lab.ns('nft -f -'), input=f'{table} {{\n{chains}}}\n', text=True, check=True)
     try:
         yield
     finally:
-        lab.sh(lab.ns('nft delete table bridge fault'))
+        lab.sh(lab.ns(f'nft delete {table}'))
 
 
 def ports_of(machine='*'):
@@ -156,10 +157,10 @@ def repair_table():
 
 
 class Connection(subprocess.Popen):
-    def __init__(self):
+    def __init__(self, host):
         options = '--no-defaults', '--skip-reconnect', '--unbuffered', '-ushop', '-pshop', '-NB'
         super().__init__(
-            [*in_image(), 'mariadb', *options, '-h', DATABASE, 'shop'],
+            [*in_image(), 'mariadb', *options, '-h', host, 'shop'],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
@@ -179,18 +180,18 @@ class Writer(Client):
 
     PAUSE, INTERVAL = 0.5, 0.1
 
-    def __init__(self, timeout_s):
-        self.timeout_s, self.connections = timeout_s, 0
+    def __init__(self, timeout_s, address=DATABASE, tables=TABLES):
+        self.timeout_s, self.tables, self.connections = timeout_s, tables, 0
         self.offset = random.getrandbits(60)  # keeps the rows of different clients apart
-        super().__init__(DATABASE)
+        super().__init__(address)
 
     def connect(self):
         self.connections += 1
-        return Connection()
+        return Connection(self.address)
 
     def ask(self, number):
         row = self.offset + number
-        inserts = ''.join(f'INSERT IGNORE INTO {table} VALUES ({row});' for table in TABLES)
+        inserts = ''.join(f'INSERT IGNORE INTO {table} VALUES ({row});' for table in self.tables)
         self.link.stdin.write(f'{inserts} SELECT @@hostname;\n'.encode())
         has_answered = select.select([self.link.stdout], [], [], self.timeout_s)[0]
         node = has_answered and self.link.stdout.readline().decode().strip()
@@ -208,10 +209,10 @@ class Writer(Client):
         wait('a commit', lambda: self.served_since(since), 0.1)
 
 
-def find_lost_rows(rows, table):
+def find_lost_rows(rows, table, host=DATABASE):
     """Returns those of the acknowledged `rows` that are not in the table."""
 
     def read():
-        return query(f'SELECT 0 UNION ALL SELECT n FROM {table}') or repair_table()
+        return query(f'SELECT 0 UNION ALL SELECT n FROM {table}', host) or repair_table()
 
     return rows - set(map(int, wait(f'the table {table}', read).split()))

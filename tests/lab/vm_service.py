@@ -59,14 +59,14 @@ def on_both(command):
     return map_nodes(lambda i: guest(i, command))
 
 
-def wait(what, condition, interval=0.5):
-    end = time.monotonic() + WAIT_TIMEOUT
+def wait(what, condition, interval=0.5, timeout=WAIT_TIMEOUT):
+    end = time.monotonic() + timeout
     while time.monotonic() < end:
         value = condition()
         if value:
             return value
         time.sleep(interval)
-    raise Failure(f'waited {WAIT_TIMEOUT} s for {what}')
+    raise Failure(f'waited {timeout} s for {what}')
 
 
 # ---- Holdfast ----
