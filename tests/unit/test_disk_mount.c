@@ -8,7 +8,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/fs.h>
 #include <pthread.h>
 #include <sched.h>
 #include <signal.h>
@@ -20,6 +19,8 @@
 #include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
+/* With glibc before 2.36, this must follow <sys/mount.h>. */
+#include <linux/fs.h>
 
 #include "scsi_target.h"
 #include "include/lvm.h"
