@@ -1,8 +1,8 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """A week in the life of the README's cluster, beside a single server that has the same events.
 
-Each has a client that commits rows to stock MariaDB throughout. An event happens to both at once,
-so that the host is equally busy for them. The last test compares the downtimes.
+Each has a client that commits rows to stock MariaDB throughout. An event happens to one after the
+other, because four busy machines overload a small host. The last test compares the downtimes.
 """
 import pytest
 
@@ -37,7 +37,8 @@ def installations(machines):
 
 @pytest.mark.parametrize('event', WEEK, ids=lambda event: event.name.replace(' ', '-'))
 def test_event(installations, event):
-    have_kept_running = db.in_parallel(lambda one: one.go_through(event), installations)
+    for_each = db.in_parallel if event.is_lengthy else map
+    have_kept_running = list(for_each(lambda one: one.go_through(event), installations))
     assert not any(one.find_lost_rows() for one in installations)
     assert all(have_kept_running) or event.may_restart, 'MariaDB was restarted without need'
 

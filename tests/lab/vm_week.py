@@ -215,6 +215,7 @@ class Event(typing.NamedTuple):
     is_brief: bool = False  # a blink, or a pause that is too short for a failover
     may_restart: bool = False
     copies_data: bool = False
+    is_lengthy: bool = False  # happens to both installations at once, to save a quarter of an hour
 
 
 MOVES = Event('move', 'move', may_restart=True), Event('move back', 'move', may_restart=True)
@@ -235,7 +236,7 @@ WEEK = (
     Event('witness dies', 'lose_witness'),
     Event('owner dies', 'cut_power', may_restart=True),
     Event('blackout', 'blackout', may_restart=True),
-    Event('upgrade to Debian 13', 'upgrade_debian', may_restart=True),
+    Event('upgrade to Debian 13', 'upgrade_debian', may_restart=True, is_lengthy=True),
     Event('uninstall', 'uninstall', may_restart=True, copies_data=True),
     Event('reboot of the plain server', 'reboot_owner', may_restart=True),
 )
