@@ -11,12 +11,14 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/inotify.h>
 
 #define SAMPLE_US	 (100 * USEC_PER_MSEC)
 #define BLOCKED_IDLE_US	 USEC_PER_SEC
 #define HUNG_IDLE_US	 (5 * USEC_PER_SEC)
 #define UPGRADE_POLL_US	 (250 * USEC_PER_MSEC)
 #define QUERY_TIMEOUT_US (20 * USEC_PER_SEC)
+#define DPKG_DIRECTORY	 "/var/lib/dpkg"
 
 struct unit {
 	sd_bus *bus;
@@ -169,6 +171,67 @@ static char *find_package(struct unit *u)
 	return *found ? strndup(found, strcspn(found, ":, ")) : NULL;
 }
 
+/*
+ * The answers of dpkg-query, which are kept until dpkg changes its database. Repeating the queries
+ * in each round would slow the upgrade down, and the service is stopped meanwhile.
+ */
+struct packages {
+	int changes; /* an inotify descriptor, or -1 if the database cannot be watched */
+	char *own;   /* the package of the unit, or NULL */
+	bool is_own_known, own_is_unconfigured;
+	bool is_any_known, any_is_unconfigured;
+};
+
+static void packages_close(const struct packages *p)
+{
+	if (p->changes >= 0)
+		(void)close(p->changes);
+	free(p->own);
+}
+
+/* dpkg renames each new status file and each record of its journal into place. */
+static int watch_database(void)
+{
+	_cleanup_close_ int fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+
+	if (fd < 0 || inotify_add_watch(fd, DPKG_DIRECTORY, IN_MOVED_TO) < 0 ||
+	    inotify_add_watch(fd, DPKG_DIRECTORY "/updates", IN_MOVED_TO | IN_DELETE) < 0)
+		return -1;
+	return TAKE_FD(fd);
+}
+
+static void forget_outdated_answers(struct packages *p)
+{
+	char events[4096];
+	bool has_changed = p->changes < 0;
+
+	while (p->changes >= 0 && read(p->changes, events, sizeof events) > 0)
+		has_changed = true;
+	if (has_changed)
+		p->is_own_known = p->is_any_known = false;
+}
+
+static bool is_own_package_unconfigured(struct packages *p, struct unit *u)
+{
+	forget_outdated_answers(p);
+	if (!p->is_own_known) {
+		p->own = p->own ?: find_package(u);
+		p->own_is_unconfigured = p->own && is_unconfigured(p->own);
+		p->is_own_known = true;
+	}
+	return p->own_is_unconfigured;
+}
+
+static bool is_any_package_unconfigured(struct packages *p)
+{
+	forget_outdated_answers(p);
+	if (!p->is_any_known) {
+		p->any_is_unconfigured = is_unconfigured(NULL);
+		p->is_any_known = true;
+	}
+	return p->any_is_unconfigured;
+}
+
 static bool has_job(struct unit *u)
 {
 	_cleanup_(sd_bus_message_unrefp) sd_bus_message *reply = NULL;
@@ -196,7 +259,7 @@ static int await_upgrade(const char *name, bool ended_by_itself)
 {
 	_cleanup_close_ int lock = open(PACKAGE_LOCK, O_RDONLY | O_CLOEXEC);
 	_cleanup_(unit_close) struct unit u = {0};
-	_cleanup_free_ char *package = NULL;
+	_cleanup_(packages_close) struct packages packages = {.changes = watch_database()};
 	bool is_own = false;
 
 	if (!unit_open(name, &u))
@@ -204,9 +267,8 @@ static int await_upgrade(const char *name, bool ended_by_itself)
 	for (;; (void)usleep(UPGRADE_POLL_US)) {
 		/* A start would do nothing to such a unit, so the usual recovery follows (G39b). */
 		if (ended_by_itself && has_lost_server(&u)) {
-			package = package ?: find_package(&u);
-			if (!package || !unit_package_manager_runs(lock) ||
-			    !is_unconfigured(package))
+			if (!unit_package_manager_runs(lock) ||
+			    !is_own_package_unconfigured(&packages, &u))
 				return UNIT_JOB_NOTHING;
 			continue;
 		}
@@ -215,8 +277,7 @@ static int await_upgrade(const char *name, bool ended_by_itself)
 
 		if (!*state || systemd_is_running(state))
 			return *state ? UNIT_JOB_RUNS_AGAIN : UNIT_JOB_NOTHING;
-		package = package ?: find_package(&u);
-		bool pending = package && is_unconfigured(package);
+		bool pending = is_own_package_unconfigured(&packages, &u);
 
 		is_own |= pending;
 		/* An exit or a crash is excused only while the service's own files are replaced. */
@@ -226,7 +287,8 @@ static int await_upgrade(const char *name, bool ended_by_itself)
 		/* An instance, such as postgresql@15-main, often needs another package too. */
 		if (stopped &&
 		    (!unit_package_manager_runs(lock) ||
-		     !(is_own && !strchr(name, '@') ? pending : is_unconfigured(NULL))) &&
+		     !(is_own && !strchr(name, '@') ? pending
+						    : is_any_package_unconfigured(&packages))) &&
 		    stays_stopped(&u))
 			return UNIT_JOB_NEEDS_START;
 	}

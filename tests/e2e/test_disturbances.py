@@ -255,13 +255,14 @@ def test_service_that_ends_during_its_own_upgrade_waits(c):
 
 # The real program gives such an answer only if dpkg rewrites its status file during the query.
 STALE_QUERY = """#!/bin/sh
+echo "$*" >>/run/queries
 if [ "$1" = -Wf ] && rm /run/stale 2>/dev/null; then printf 'ii '; exit; fi
 exec /usr/bin/dpkg-query.real "$@"
 """
 
 
 @pytest.mark.slow
-def test_stale_package_status_does_not_end_the_wait(c):
+def test_package_status_is_read_only_after_a_change_and_may_be_stale(c):
     for node in 'n1', 'n2':
         c.run(node, PACKAGE)
     c.add_service()
@@ -271,10 +272,11 @@ def test_stale_package_status_does_not_end_the_wait(c):
     dpkg = c.terminal('n1', 'touch /run/busy; dpkg --install app.deb')
     c.expect_down_for_upgrade()
     for _ in range(3):
-        c.run('n1', 'touch /run/stale')
+        c.run('n1', 'touch /run/stale; cd /var/lib/dpkg; cp status copy; mv copy status')
         c.wait_for('n1', 'test ! -e /run/stale')
         c.run('n1', 'sleep 0.5')
         assert not c.main_pid('n1')
+    c.wait_for('n1', 'rm -f /run/queries; sleep 1; test ! -e /run/queries')
     c.end_installation(dpkg)
 
 
