@@ -170,7 +170,7 @@ check-manual-mode: deb ## stock MariaDB on real DRBD and two machines, through p
 check-upgrade: deb ## upgrade from the previous release's packages and roll back, in virtual machines under client load (root, 10 to 30 min)
 	$(needs) check
 	$(call pytest_vm,upgrade) -rP
-check-week: deb ## a week in the life of the README's cluster and of a single server, in virtual machines (root, 45 min)
+check-week: deb ## a week in the life of the README's cluster and of a single server, in virtual machines (root, 1 h)
 	$(needs) check
 	$(Q)packaging/make-packages $(B)/packages 13
 	$(call pytest_vm,week) -rP

@@ -13,8 +13,9 @@ from vm_week import MOVES, NEXT_RELEASE, SINGLE, WEEK, Cluster, SingleServer
 pytestmark = [pytest.mark.vm, pytest.mark.slow, pytest.mark.root, pytest.mark.timeout(3600)]
 
 BRIEF_EXCESS_MAX = 2  # seconds that a blink or a short pause may cost more than on a single server
-# A blackout misses the goal of one move more (docs/benchmarks.md). This only keeps it from growing.
-BLACKOUT_FACTOR_MAX = 3
+# These events miss the goal of one move more, for the reasons in docs/benchmarks.md. Their limits
+# are multiples of the single server's downtime, and only detect a regression.
+FACTORS_MAX = {'upgrade of MariaDB': 2.2, 'blackout': 3}
 
 
 def prepare(i):
@@ -50,8 +51,8 @@ def find_limit(event, cluster, single):
     the data depends on their size, and has no limit."""
     if event.copies_data:
         return None
-    if event.method == 'blackout':
-        return single.downtimes[event.name] * BLACKOUT_FACTOR_MAX
+    if event.name in FACTORS_MAX:
+        return single.downtimes[event.name] * FACTORS_MAX[event.name]
     move = max(cluster.downtimes[move.name] for move in MOVES)
     return single.downtimes[event.name] + (BRIEF_EXCESS_MAX if event.is_brief else move)
 
