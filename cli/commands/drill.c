@@ -534,15 +534,52 @@ static enum drill_method parse_drill_method(struct cli *cli, const char *by)
 	cli_usage_error(cli, "--by must be move, monitor, node or manual, not '%s'", by);
 }
 
+/*
+ * Returns the group's last drill according to the status, which the caller owns. That is a JSON
+ * null if there was none, and NULL if the query has failed or the group has no service.
+ */
+static json_t *query_last_drill(struct cli *cli, const char *group)
+{
+	_cleanup_json_ json_t *reply = call_agent(
+		cli, "GetStatus", json_pack("{s:[s]}", "lists", "services"), CALL_TIMEOUT_US);
+	const json_t *service;
+
+	field_each (service, field_get_object(reply, "status"), "services")
+		if (field_equals(service, "group", group))
+			return json_incref(json_object_get(service, "last_drill"));
+	return NULL;
+}
+
+/*
+ * The status shows a result about a second after it was recorded (docs/design/history.md). Without
+ * this wait, the next command would take the result of the previous drill for that of this one.
+ */
+static void wait_for_result_in_status(struct cli *cli, const char *group, const json_t *previous)
+{
+	ha_time until = ha_time_add(clock_boottime(), RECORD_TIMEOUT_US);
+
+	while (ha_time_before(clock_boottime(), until)) {
+		_cleanup_json_ json_t *shown = query_last_drill(cli, group);
+
+		if (!json_equal(shown, previous))
+			return;
+		(void)poll(NULL, 0, POLL_MS);
+	}
+}
+
 /* An older daemon lacks the method, which does not affect the drill. */
 static void record_result(const struct drill *d)
 {
 	struct cli quiet = cli_copy_quiet(d->cli);
+	_cleanup_json_ json_t *previous = query_last_drill(&quiet, d->group);
+	_cleanup_json_ json_t *reply =
+		call_agent(&quiet, "DrillRecord",
+			   json_pack("{s:s, s:b, s:I}", "group", d->group, "passed", !d->failed,
+				     "outage_us", (json_int_t)d->outage_us),
+			   CALL_TIMEOUT_US);
 
-	json_decref(call_agent(&quiet, "DrillRecord",
-			       json_pack("{s:s, s:b, s:I}", "group", d->group, "passed", !d->failed,
-					 "outage_us", (json_int_t)d->outage_us),
-			       CALL_TIMEOUT_US));
+	if (reply && previous)
+		wait_for_result_in_status(&quiet, d->group, previous);
 }
 
 static void run_drill_steps(struct drill *d)

@@ -181,12 +181,12 @@ def test_service_is_protected_changed_and_tested(c):
 
     job = c.operate('services/app/drill', token='operate')
     outage_us = job['operation']['details']['outage_us']
+    drill = c.expect(200, 'GET', 'services/app')['services'][0]['last_drill']
+    assert drill['passed'] and drill['outage_us'] == outage_us > 0
     c.wait(
         'n2 to know the drill',
         lambda: c.expect(200, 'GET', 'services/app', node=2)['services'][0]['last_drill'],
     )
-    drill = c.expect(200, 'GET', 'services/app')['services'][0]['last_drill']
-    assert drill['passed'] and drill['outage_us'] == outage_us > 0
     assert '\n"app","app",0.' in c.expect(200, 'GET', 'availability?csv=totals', token='view')
 
 

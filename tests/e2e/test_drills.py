@@ -165,6 +165,24 @@ def test_killed_drill_leaves_no_fault(use_cluster):
     report(f'ended by itself {len(done)} times')
 
 
+def test_status_shows_the_result_when_the_drill_ends(use_cluster):
+    """A script that reads the status after a drill must not get the result of the previous one."""
+    c = use_cluster(
+        ServiceCluster(lambda c: [group_config('app', [c.service('sapp')])]).up().ready('app')
+    )
+
+    def last_drill():
+        services = json.loads(c.cli('n1', 'service', 'list', '--json').stdout)['services']
+        return services[0]['last_drill']
+
+    assert start_drill(c, 'n1', 'move').wait() == 0
+    assert last_drill()['passed']
+    c.order('sapp', 'slow-start')
+    c.cli('n1', 'drill', 'app', '--timeout', '100ms', '--force', '--yes', check=False)
+    assert not last_drill()['passed']
+    c.repair('sapp', 'slow-start')
+
+
 def run_scheduled_drill(c, *names):
     """Runs the script of holdfast-drill.timer on these nodes, and returns the exit statuses."""
     program, ends = os.path.join(TOP, 'packaging/holdfast-drill'), []
