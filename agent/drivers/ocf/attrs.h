@@ -31,6 +31,8 @@ enum attr_lifetime { LIFETIME_REBOOT, LIFETIME_FOREVER };
 #define ATTR_BANNED "@banned" /* the resource agent has banned the resource from this node */
 /* Rewritten by the primary at each of its changes. Its version is the sequence number (G72). */
 #define ATTR_SEQUENCE "@sequence"
+/* A text that differs for each promotion, so that replicas notice one of the same node (G79a). */
+#define ATTR_PROMOTION "@promotion"
 /*
  * Names the promoted node from which this node's instance may copy data (G79). Unlike the
  * attributes above, it is transient.

@@ -184,6 +184,18 @@ static const char *get_promoted_for_notify(const struct ocf *o)
 	return ocf_is_demoting(OCF_CONTEXT(o), was) ? was : ocf_promoted_node(OCF_CONTEXT(o));
 }
 
+bool ocf_record_promotion_id(struct ocf *o)
+{
+	const char *known = json_string_value(json_object_get(o->step_state, "promotion"));
+	const char *id = attrs_get(o->values, PERMANENT_ATTR("", ATTR_PROMOTION));
+	bool changed = known && id && strcmp(known, id) != 0;
+
+	if (!*ocf_promoted_node(OCF_CONTEXT(o)))
+		return false;
+	(void)json_object_set_new(o->step_state, "promotion", json_string(id ? id : ""));
+	return changed;
+}
+
 void ocf_record_notified_state(struct ocf *o)
 {
 	const char *promoted = o->promotable ? ocf_promoted_node(OCF_CONTEXT(o)) : "";
@@ -215,7 +227,7 @@ bool ocf_send_missed_notifications(struct ocf *o)
 {
 	const char *old_promoted = field_get_string(o->step_state, "promoted_one");
 	const char *new_promoted = get_promoted_for_notify(o);
-	bool other = strcmp(old_promoted, new_promoted) != 0 ||
+	bool other = ocf_record_promotion_id(o) || strcmp(old_promoted, new_promoted) != 0 ||
 		     field_get_bool(o->step_state, "notifying");
 	bool any = false;
 	const json_t *name;

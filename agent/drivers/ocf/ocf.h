@@ -132,6 +132,11 @@ void ocf_notify_local_action(struct ocf *o, const char *type, const char *action
 bool ocf_send_missed_notifications(struct ocf *o);
 /* Records in o->step_state which instances the agent has been told are running and promoted. */
 void ocf_record_notified_state(struct ocf *o);
+/*
+ * Records the identifier of the present promotion in o->step_state, if a node is promoted. Returns
+ * true if it replaces a different one, which the agent must then be notified of (G79a).
+ */
+bool ocf_record_promotion_id(struct ocf *o);
 /* Records from which node the instance replicates, or "" for none (G79). Returns 0 or -errno. */
 int ocf_record_followed_node(struct ocf *o, const char *node);
 

@@ -7,6 +7,7 @@
 #include "lib/util/time.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -84,11 +85,22 @@ int replication_mark_record_outdated(struct ocf *o, const void *)
 	return 0;
 }
 
+/* The sequence number is unique to a promotion, because each promotion advances it. */
+static void write_promotion_id(struct ocf *o)
+{
+	struct log_position sequence = attrs_get_sequence(o->values);
+	char text[48];
+
+	(void)snprintf(text, sizeof text, "%" PRIu32 ".%" PRIu64, sequence.timeline, sequence.lsn);
+	set_attr(o, PERMANENT_ATTR("", ATTR_PROMOTION), text);
+}
+
 int replication_record_promotion(struct ocf *o, const void *)
 {
 	const json_t *name;
 	size_t i;
 
+	write_promotion_id(o);
 	set_attr(o, PERMANENT_ATTR("", OCF_ATTR_RESTORED), NULL);
 	if (!o->check) {
 		/*

@@ -6,6 +6,7 @@
  *   promoted       the agent was told to promote, and has not demoted since
  *   fell           stopped while promoted, and no node has been promoted since
  *   promoted_one   the promoted node, as last notified to the agent
+ *   promotion      the identifier of the last promotion that was notified
  *   active         the nodes with a running instance, as last notified
  *   last_promoted  the last promoted node since this instance started
  *   monitored_us   time of the last successful monitor action
@@ -508,6 +509,7 @@ static int start_instance(struct ocf *o)
 	    retry_while_eagain(o, try_record_start_on_members) < 0)
 		return report_result(o, AGENT_FAILED);
 	(void)json_object_del(o->step_state, "last_promoted");
+	(void)ocf_record_promotion_id(o);
 	ocf_record_notified_state(o);
 	code = ocf_run_local_action(o, "start");
 	if (code != AGENT_OK)

@@ -74,16 +74,24 @@ static bool can_record(void)
 
 /* ---- the coordinator ---- */
 
-static void demote(void)
+/* Demotes the primary. `observer`, unless NULL, is reconciled before the demotion is reported. */
+static void demote_observed_by(struct node *observer)
 {
 	struct node *n = world.owner;
 
 	world.role = "demoting";
 	if (world_run_step(n, "demote") != 0)
 		world_stop_instance(n);
+	if (observer)
+		world_reconcile(observer);
 	world.owner = NULL;
 	n->ready = false;
 	(void)snprintf(n->wait_reason, sizeof n->wait_reason, "demoted");
+}
+
+static void demote(void)
+{
+	demote_observed_by(NULL);
 }
 
 static void promote(struct node *n)
@@ -365,6 +373,17 @@ static void verify_parked_primary_continues(struct node *standby)
 		"the parked primary does not continue");
 }
 
+/* The standby restarts during a demotion, and its next check finds the same node promoted. */
+static void verify_repeated_promotion(struct node *standby)
+{
+	struct node *primary = world.owner;
+
+	world_stop_instance(standby);
+	demote_observed_by(standby);
+	promote(primary);
+	settle(standby);
+}
+
 /* The primary continues without its standby, while the third node cannot write its disk. */
 static void verify_missed_record(struct node *standby)
 {
@@ -388,8 +407,9 @@ static void verify_missed_record(struct node *standby)
 static void run_scenario(struct node *n)
 {
 	static void (*const checks[])(struct node *) = {
-		verify_broken_link_is_reported, verify_switchover, verify_failover_with_full_disk,
-		verify_missed_record, verify_parked_primary_continues};
+		verify_broken_link_is_reported,	 verify_switchover,
+		verify_failover_with_full_disk,	 verify_missed_record,
+		verify_parked_primary_continues, verify_repeated_promotion};
 
 	settle(n);
 	if (is_healthy())

@@ -17,6 +17,7 @@ MUTANTS = {
     'g72-not-published': ('attr_sync.c', 'OCF_REPORT_PUBLISHED', 'OCF_REPORT_VERIFIED', 1),
     'g72-not-numbered': ('promotion.c', 'attrs_advance_sequence(values, epoch)', '', 1),
     'g72-only-in-memory': ('attr_sync.c', '&& json_array_size(durable)', '', 1),
+    'g79a-same-node': ('notify.c', 'known && id && strcmp(known, id) != 0', 'false', 1),
     'g83-not-recorded': ('steps.c', 'o->check && (due || urgent)', 'false', 1),
     'g84-link-ignored': ('replication.c', 'if (!o->position.link_up)', 'if (false)', 1),
     'g84-old-evidence': ('replication.c', '< LAG_TOLERANCE_US', '< UINT64_MAX', 1),
