@@ -79,7 +79,9 @@ static inline void codec_cluster_voters(struct codec *c, struct cluster_desired 
 					bool present)
 {
 	if (present) {
-		uint8_t flags = (uint8_t)(record->may_lack_records | record->start_needs_all << 1);
+		uint8_t flags = c->is_reader ? 0
+					     : (uint8_t)(record->may_lack_records |
+							 record->start_needs_all << 1);
 
 		codec_u32(c, &record->voters);
 		codec_u32(c, &record->next_voters);
