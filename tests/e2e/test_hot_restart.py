@@ -419,6 +419,7 @@ def test_unmappable_state_is_not_resumed(use_cluster):
         check=False,
     )
     check(upgrade.returncode == 75 and reason in upgrade.stderr, f'{upgrade}')
+    check(upgrade.stderr.startswith('holdfastd: '), f'not a message for a person: {upgrade}')
     check(
         c.agents[owner].poll() is None and c.address_owners() == [owner], 'the old daemon has ended'
     )

@@ -72,9 +72,11 @@ static int run_reset_or_hot_restart(const char *config_path,
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	_cleanup_free_ char *text = NULL;
 	struct config *config = NULL;
-	int r = report ? agent_load_config(config_path, true, &config, report, &text) : -ENOMEM,
-	    code;
+	int r, code;
 
+	/* An administrator reads these lines, even when a package manager collects them. */
+	log_set_output(stderr);
+	r = report ? agent_load_config(config_path, true, &config, report, &text) : -ENOMEM;
 	if (r < 0)
 		return agent_exit_code(r);
 	code = reset ? reset_state_file(config, reset)
