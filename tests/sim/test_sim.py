@@ -170,8 +170,11 @@ def test_campaign(options, seed, runs):
     'flaps', [500, pytest.param(setting('FLAPS', 10000), marks=pytest.mark.slow, id='long')]
 )
 def test_memory_is_constant_while_membership_flaps(monkeypatch, flaps):
-    # ASan's quarantine of freed memory would look like a leak.
-    monkeypatch.setenv('ASAN_OPTIONS', 'quarantine_size_mb=0:thread_local_quarantine_size_kb=0')
+    # ASan's quarantine of freed memory and of returned stack frames would look like a leak.
+    monkeypatch.setenv(
+        'ASAN_OPTIONS',
+        'quarantine_size_mb=0:thread_local_quarantine_size_kb=0:detect_stack_use_after_return=0',
+    )
     run(SIMULATOR, '--flaps', str(flaps))
 
 

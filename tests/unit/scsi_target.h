@@ -190,15 +190,13 @@ struct sg_pt_base {
 
 struct sg_pt_base *construct_scsi_pt_obj(void)
 {
-	static struct sg_pt_base command;
-
-	command = (struct sg_pt_base){0};
-	return &command;
+	/* Not static, because a competitor sends its commands while this one is in progress. */
+	return calloc(1, sizeof(struct sg_pt_base));
 }
 
 void destruct_scsi_pt_obj(struct sg_pt_base *command)
 {
-	(void)command;
+	free(command);
 }
 
 void set_scsi_pt_cdb(struct sg_pt_base *command, const uint8_t *block, int size)

@@ -336,7 +336,7 @@ TEST(severities, setup, teardown)
 {
 	static struct config_report report;
 	struct config *config;
-	char command[256];
+	char command[1024];
 
 	if (!getenv("HF_AUDIT_COPY")) {
 		(void)snprintf(
