@@ -14,11 +14,12 @@ from lib import VIP, Cluster, Failure, report
 pytestmark = [pytest.mark.netns, pytest.mark.slow]
 
 # The service is a process, so that it can be killed. Its check fails while the file `hung` exists.
+# All nodes share the files, so a stop must not kill the process of another node.
 CONTROL = '''#!/bin/sh
 cd "$(dirname "$0")"
 case $1 in
 start) setsid sleep 9999 </dev/null >/dev/null 2>&1 & echo $! >app.pid; rm -f hung ;;
-stop) [ ! -s app.pid ] || kill "$(cat app.pid)"; : >app.pid ;;
+stop) pid=$(cat app.pid); [ ! "/proc/$pid/ns/net" -ef /proc/self/ns/net ] || kill "$pid" ;;
 check) [ ! -e hung ] ;;
 esac
 '''

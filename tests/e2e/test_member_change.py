@@ -249,7 +249,7 @@ def test_owner_removed(use_cluster):
         check(outage < 3000, f'silent for {outage} ms')
         dead = next(n for n in c.names if n not in (command_node, new_owner))
         refused = c.cli(command_node, 'node', 'remove', dead, '--yes', check=False)
-        check(refused.returncode and 'two nodes have no majority' in refused.stderr, refused)
+        check(refused.returncode and 'Two machines alone cannot' in refused.stderr, refused)
     report(f'the group moved in {outage:.0f} ms')
 
 

@@ -36,13 +36,18 @@ def query(c, node, command):
     return json.loads(c.run(node, f'holdfast {command} --json 2>/dev/null || true'))
 
 
-def check_answers(c, asked, lost, after):
-    """Checks that the commands expect the group on the node `after` once `lost` is gone."""
+def query_answers(c, asked, lost):
     answers = {
         fault: query(c, asked, f'simulate --{fault} {lost}')['groups'][0]['after']
         for fault in ('down', 'leave')
     }
     answers['safe'] = query(c, asked, f'may reboot {lost}')['safe']
+    return answers
+
+
+def check_answers(c, asked, lost, after):
+    """Checks that the commands expect the group on the node `after` once `lost` is gone."""
+    answers = query_answers(c, asked, lost)
     assert answers == {'down': after, 'leave': after, 'safe': bool(after)}, f'asked on {asked}'
 
 
@@ -119,7 +124,12 @@ def test_status_names_every_node_that_must_not_fail(use_cluster):
     c.die('n1')
     wait_for_answers(c, ['n2', 'n3'], 'n2', None)
     for asked in 'n2', 'n3':
-        check_answers(c, asked, 'n3', None)
+        # A node that leaves gives up its vote, and one that fails does not (docs/design/voters.md).
+        assert query_answers(c, asked, 'n3') == {'down': None, 'leave': 'n2', 'safe': True}
         reasons = '\n'.join(c.status(asked)['verdict']['reasons'])
         conditions = re.findall(r'\bif (.*?) fails', reasons)
         assert set(re.findall(r'\bn\d\b', ' '.join(conditions))) == {'n2', 'n3'}
+    c.run('n3', 'systemctl stop holdfast')
+    c.wait_members('n2', ['n2'])
+    c.wait_group('n2', 'g', current=['n2'])
+    assert not c.events('n2', 'group-stopping')
