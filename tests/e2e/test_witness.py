@@ -226,7 +226,7 @@ def test_new_group_and_new_node(use_cluster):
         f'resources = ( {c.service("svc")} ); }} )'
     )
     result = apply_config(c, 'n2', c.config_text('n2'))
-    assert WITNESS not in result.stdout + result.stderr
+    assert WITNESS not in (result.stdout + result.stderr).replace(c.dir, '')
     c.wait_group('n1', 'app')
     c.wait_healthy()
     assert c.count_starts() == starts + 1
