@@ -19,6 +19,7 @@
 #include <scsi/sg_unaligned.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define TARGET_HOSTS 4
