@@ -19,8 +19,6 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 
-#define TEST_TIMEOUT_US 20000000ULL
-
 static char directory[] = "/tmp/test_cli.XXXXXX";
 static char path[128];
 static pid_t agent;
@@ -370,7 +368,8 @@ static const struct varlink_method methods[] = {
 	{NULL, VARLINK_ACCESS_NONE, NULL},
 };
 
-static inline void agent_main(const char *status_name)
+/* Writes one byte to `ready` when the server has started. */
+static inline void agent_main(const char *status_name, int ready)
 {
 	const struct varlink_server_config config = {
 		.path = path, .group = {NULL, "bin", "daemon"}, .methods = methods};
@@ -382,7 +381,7 @@ static inline void agent_main(const char *status_name)
 	snprintf(file, sizeof(file), "tests/golden/cli/%s.json", status_name);
 	agent_status = json_load_file(file, 0, NULL);
 	if (!agent_status || sd_event_new(&event) < 0 ||
-	    varlink_server_new(event, &config, &server) < 0)
+	    varlink_server_new(event, &config, &server) < 0 || write(ready, "", 1) != 1)
 		_exit(1);
 	_exit(sd_event_loop(event) < 0);
 }
@@ -396,21 +395,24 @@ static inline void agent_stop(void)
 	agent = 0;
 }
 
+/*
+ * Returns when the server has started. A successful connection would not show that: the server
+ * listens before it removes its lock file, which a kill would then leave in the directory.
+ */
 static inline void agent_start(const char *status_name)
 {
-	ha_time deadline = ha_time_add(clock_boottime(), TEST_TIMEOUT_US);
-	struct varlink_client *client = NULL;
+	int ready[2];
+	char byte;
 
 	agent_stop();
+	assert_int_equal(pipe(ready), 0);
 	agent = fork();
 	assert_true(agent >= 0);
 	if (agent == 0)
-		agent_main(status_name);
-	while (varlink_client_connect(path, &client) < 0) {
-		assert_true(ha_time_before(clock_boottime(), deadline));
-		usleep(1000);
-	}
-	varlink_client_free(client);
+		agent_main(status_name, ready[1]);
+	close(ready[1]);
+	assert_int_equal(read(ready[0], &byte, 1), 1);
+	close(ready[0]);
 }
 
 /* ---- running the CLI ---- */
