@@ -676,6 +676,16 @@ _must_check_ int core_resume_after_restart(struct core *core, const struct core_
  * a hot restart may interrupt the resources (K16a).
  */
 bool core_lease_needs_daemon(const struct core *core);
+/*
+ * Returns whether this node runs resources under a lease that needs the grants of a keyless
+ * witness. Only the daemon receives those, so a hot restart may interrupt the resources (K16a).
+ */
+bool core_lease_needs_witness(const struct core *core);
+/*
+ * Returns the votes of each node by which the BPF datapath counts grants (K3, J12). Pass them on
+ * after core_reconfigure(), and with each CORE_ACTION_LEASE.
+ */
+void core_get_kernel_votes(const struct core *core, uint32_t ret[NODES_MAX]);
 
 /*
  * Processes one event; this is the only way to advance the core. Clears `actions` and then fills

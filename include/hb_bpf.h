@@ -155,6 +155,8 @@ void hb_bpf_record_heartbeat(struct hb_bpf *kernel, uint64_t sequence, ha_time n
  */
 void hb_bpf_set_lease(struct hb_bpf *kernel, uint64_t number, ha_time until, uint64_t epoch,
 		      uint64_t installed);
+/* Sets the votes, by node, with which the kernel counts grants (K3). A hot restart keeps them. */
+void hb_bpf_set_votes(struct hb_bpf *kernel, const uint32_t votes[NODES_MAX]);
 /* Sets whether grants are kept from extending the lease in the kernel (V14). */
 void hb_bpf_ignore_grants(struct hb_bpf *kernel, bool ignore);
 /*

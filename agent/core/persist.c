@@ -17,14 +17,16 @@ static uint64_t epoch_reserve_target(const struct core *c)
  * Returns the digest by which this node tells its peers which records are safely stored. In a view
  * with only half of the votes, the coordinator counts only the records on the quorum disk, where
  * the other half can read them (B12). The result is 0, which holds up a membership change, while
- * the lease still depends on the disk lock (J4). The same applies to a change of the voters (V14).
+ * the lease still depends on the disk lock (J4) or on former votes (J12). The same applies to a
+ * change of the voters (V14).
  */
 static uint64_t compute_durable_digest(const struct core *c)
 {
 	bool half = c->cfg.disk_timeout_us && is_coordinator(c) &&
 		    !votes_is_majority(c, local_hb(c)->installed.members);
 
-	if (qdisk_lock_delays_member_change(c) || lease_delays_voter_change(c))
+	if (qdisk_lock_delays_member_change(c) || lease_delays_member_change(c) ||
+	    lease_delays_voter_change(c))
 		return 0;
 	return half ? c->qdisk.digest : c->persist.digest;
 }

@@ -209,6 +209,13 @@ bool lease_check_newer_record(struct core *c, uint8_t node, const struct record_
 void lease_terminate(struct core *c);
 /* Whether a change of the voters must wait, because the lease still rests on the old ones (V14). */
 bool lease_delays_voter_change(const struct core *c);
+/*
+ * Lets the votes of the configuration `former` extend the lease during the membership change that
+ * this node has just applied, if the new majority needs a keyless witness (J12).
+ */
+void lease_keep_former_votes(struct core *c, const struct core_config *former);
+/* Whether the next membership change must wait, because the lease still rests on them (J12). */
+bool lease_delays_member_change(const struct core *c);
 /* Ends our lease, because `node` has installed a view of this epoch without us. */
 void lease_end_on_exclusion(struct core *c, uint8_t node, uint64_t epoch);
 /*

@@ -959,11 +959,18 @@ struct core_lease_state {
 	 * other times (K1).
 	 */
 	uint64_t number;
+	/* The votes before the present membership change, while they extend this lease (J12). */
+	struct {
+		bool count;
+		uint32_t votes[NODES_MAX];
+		/* The end of the lease, counting only their majorities. */
+		ha_time until;
+	} former;
 	/* The contents of the last CORE_ACTION_LEASE. */
 	struct {
 		ha_time until;
 		uint64_t number, epoch, installed;
-		bool daemon_only;
+		bool daemon_only, by_former_votes;
 	} reported;
 	/* The longest duration among this node's grants that may not have expired yet. */
 	uint64_t longest_us;

@@ -179,6 +179,7 @@ static void reload_by_hot_restart(struct agent *agent, ha_time now)
 	log_notice("holdfastd is restarting because the nodes, links or watchdog have changed");
 	agent->ctx.publish_events(&agent->ctx);
 	switch_to_new_core(agent, &prepared);
+	datapath_update_votes(&agent->bpf);
 	hot_restart_exit(agent->hot_restart);
 	/*
 	 * hot_restart_exit() returned because the state is not backed by a file, so the daemon

@@ -32,6 +32,26 @@ LEASE_INLINE void lease_reset_state(struct kernel_state *s)
 	LEASE_WRITE(s->installed, 0);
 }
 
+/*
+ * Sets the votes, by node, with which grants are counted (rule K3). If the total rises, it is
+ * written first. If it falls, it is written last. The programs thus never see a false majority.
+ */
+LEASE_INLINE void lease_set_votes(struct kernel_state *s, const __u32 votes[KERNEL_NODES_MAX])
+{
+	__u32 total = s->votes_total & KERNEL_VOTES_IGNORED;
+
+	for (__u32 n = 0; n < KERNEL_NODES_MAX; n++)
+		total += votes[n];
+	if (total > s->votes_total)
+		LEASE_WRITE(s->votes_total, total);
+	LEASE_BARRIER();
+	LEASE_WRITE(s->votes_self, votes[s->self]);
+	for (__u32 n = 0; n < KERNEL_NODES_MAX; n++)
+		LEASE_WRITE(s->peer[n].votes, n == s->self ? 0 : votes[n]);
+	LEASE_BARRIER();
+	LEASE_WRITE(s->votes_total, total);
+}
+
 /* While `ignore` is set, the lease ends at the time that the daemon has published (rule V14). */
 LEASE_INLINE void lease_ignore_grants(struct kernel_state *s, int ignore)
 {

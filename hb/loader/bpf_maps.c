@@ -43,7 +43,6 @@ static void write_peer_config(struct kernel_state *s, const struct hb_bpf_config
 	for (uint8_t k = 0; n < c->n_nodes && n != c->self && k < c->n_links; k++)
 		configured = configured || c->address[n][k].ss_family;
 	peer->configured = configured;
-	peer->votes = configured ? c->votes[n] : 0;
 	for (uint8_t k = 0; k < LINKS_MAX; k++) {
 		bool is_there = configured && k < c->n_links;
 
@@ -52,41 +51,20 @@ static void write_peer_config(struct kernel_state *s, const struct hb_bpf_config
 	}
 }
 
-static uint32_t sum_votes(const struct hb_bpf_config *config)
-{
-	uint32_t votes = 0;
-
-	for (uint8_t n = 0; n < config->n_nodes; n++)
-		votes += config->votes[n];
-	return votes;
-}
-
-/*
- * Writes the nodes, votes and addresses to the state map while the BPF programs may be running. If
- * the total number of votes rises, the total is written first. If the total falls, it is written
- * last. The programs thus never see a false majority.
- */
+/* Writes the nodes and addresses to the state map while the BPF programs may be running. */
 static void write_cluster_config(struct kernel_state *s, const struct hb_bpf_config *config)
 {
-	uint32_t total = sum_votes(config) | (s->votes_total & KERNEL_VOTES_IGNORED);
-
-	if (total > s->votes_total)
-		LEASE_WRITE(s->votes_total, total);
-	LEASE_BARRIER();
 	s->cluster_id = config->cluster_id;
 	s->self = config->self;
 	s->n_nodes = config->n_nodes;
 	s->n_links = config->n_links;
 	s->port = config->port;
-	s->votes_self = config->votes[config->self];
 	for (uint8_t n = 0; n < NODES_MAX; n++)
 		write_peer_config(s, config, n);
 	for (uint8_t k = 0; k < LINKS_MAX; k++)
 		sockaddr_to_map_address(k < config->n_links ? &config->address[config->self][k]
 							    : &NO_ADDRESS,
 					s->address[k]);
-	LEASE_BARRIER();
-	LEASE_WRITE(s->votes_total, total);
 }
 
 void loader_configure_state(struct hb_bpf *kernel, const struct hb_bpf_config *config)
@@ -105,6 +83,7 @@ void loader_configure_state(struct hb_bpf *kernel, const struct hb_bpf_config *c
 	for (uint8_t n = 0; n < NODES_MAX; n++)
 		memcpy(addresses[n], s->peer[n].address, sizeof addresses[n]);
 	write_cluster_config(s, config);
+	hb_bpf_set_votes(kernel, config->votes);
 	/* The number may now belong to a machine with a lower incarnation. */
 	for (uint8_t n = 0; n < NODES_MAX; n++)
 		if (memcmp(addresses[n], s->peer[n].address, sizeof addresses[n]) != 0)
@@ -117,7 +96,7 @@ void loader_resume_state(struct hb_bpf *kernel, const struct hb_bpf_config *conf
 {
 	kernel->lease_number = config->resume_number;
 	kernel->has_lease_number = true;
-	/* Nodes, votes or links may have changed (rule J7). */
+	/* Nodes or links may have changed (rule J7). The lease depends on the votes, which stay. */
 	write_cluster_config(kernel->state, config);
 	hb_bpf_set_keys(kernel, config->keys);
 }
@@ -186,6 +165,11 @@ void hb_bpf_set_lease(struct hb_bpf *kernel, uint64_t number, ha_time until, uin
 	kernel->lease_number = number;
 	kernel->has_lease_number = true;
 	lease_publish(s, generation, until.us, epoch, installed);
+}
+
+void hb_bpf_set_votes(struct hb_bpf *kernel, const uint32_t votes[NODES_MAX])
+{
+	lease_set_votes(kernel->state, votes);
 }
 
 void hb_bpf_ignore_grants(struct hb_bpf *kernel, bool ignore)

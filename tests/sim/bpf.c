@@ -35,17 +35,16 @@ void sim_bpf_update_votes(struct node *n)
 {
 	const struct core_config *c = &n->config;
 	struct kernel_state *s = &n->bpf.map;
+	uint32_t votes[NODES_MAX] = {0};
 
 	s->n_nodes = c->n_nodes;
-	s->votes_self = c->nodes[n->id].votes;
-	s->votes_total = s->votes_self | (s->votes_total & KERNEL_VOTES_IGNORED);
 	for (unsigned int i = 0; i < c->n_nodes; i++) {
-		if (i == n->id)
-			continue;
-		s->peer[i].configured = !c->nodes[i].removed;
-		s->peer[i].votes = c->nodes[i].votes;
-		s->votes_total += c->nodes[i].votes;
+		s->peer[i].configured = i != n->id && !c->nodes[i].removed;
+		votes[i] = c->nodes[i].votes;
 	}
+	if (n->core)
+		core_get_kernel_votes(n->core, votes);
+	lease_set_votes(s, votes);
 }
 
 void sim_bpf_adopt_map(struct world *w, struct node *n)
@@ -129,6 +128,8 @@ void sim_bpf_set_lease(struct world *w, struct node *n, const struct core_action
 {
 	uint64_t before = sim_bpf_lease_expiry(n), now = local_now_us(w, n);
 
+	if (n->bpf.enabled)
+		sim_bpf_update_votes(n);
 	lease_ignore_grants(&n->bpf.map, a->lease.daemon_only);
 	lease_publish(&n->bpf.map, n->bpf.base_generation + a->lease.number, a->lease.until.us,
 		      a->lease.epoch, a->lease.installed);

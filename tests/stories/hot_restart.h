@@ -34,6 +34,12 @@ static inline void forget_first_view(struct world *w, uint8_t i)
 	w->core[i]->quorum.has_had_view = false;
 }
 
+/* As if a majority by the former votes had extended the lease for `us` (J12). */
+static inline void extend_by_former_votes(struct world *w, uint8_t i, uint64_t us)
+{
+	w->core[i]->lease.former.until = ha_time_add(w->now, us);
+}
+
 static inline void place_elsewhere(struct world *w, uint8_t i)
 {
 	w->core[i] = core_move_to_memory(w->core[i], malloc(core_state_size()));

@@ -128,3 +128,52 @@ story a start command accepted for an incarnation that has just ended is not los
 	n1 submits NODE_STOP for n0; within 1s n0 has stopped; wait 100ms
 	power off n0; n1 submits NODE_START for n0; wait 200ms
 	boot n0; n0 gets STAY_STOPPED; within 5s n0 takes part
+
+# ---- membership changes with a keyless witness, which has no kernel grants (J12) ----
+
+define $n restarts for $time into the new configuration
+	$n is reconfigured; kill -9 $n; during $time n0 holds the group
+	resume $n; during 200ms n0 holds the group
+define $nodes... agree on it [without $removed={}]
+	configure config_hash=2 safety_hash=2 config_generation=1
+	for n in $nodes: $n gets CONFIG_READY hash=2 changes_members=yes removes=$removed
+	wait 50ms; n0 submits CONFIG with value=2; wait 100ms; reply ACCEPTED
+define $count of 4 nodes run, and n2 is a keyless witness
+	cluster of 4; give r0 name="r0"; give r1 name="r1"; give g0 nodes=[n0,n1]
+	give n2 keyless=yes hosts=no; set on_disk[n2]=no; set n=$count
+	configure n_nodes=$count kernel=yes stall_timeout_us=5s; call add_kernels
+	for n in n0..n3: if $n < $count: boot $n
+	settle; wait 3s; clear events; clear starts n_stopped
+define a pair with a witness switches to four voters
+	3 of 4 nodes run, and n2 is a keyless witness; configure n_nodes=4; n0 n1 agree on it
+	for n in n0 n1: $n restarts for 1s into the new configuration
+
+story slow restarts end no lease while a pair with a witness gets a third node (J12)
+	a pair with a witness switches to four voters; kernels().node[n0].votes_total = 3
+	set n=4; boot n3; wait 3s; n0.view.members = {n0,n1,n2,n3}
+	not n0.cluster.desired.changes_members; no event LEASE_EXPIRED; n_stopped = 0
+
+story the former votes no longer count when the change is complete (J12)
+	a pair with a witness switches to four voters
+	set n=4; boot n3; wait 3s; kernels().node[n0].votes_total = 4
+	power off n2; power off n3; the kernel of n3 answers nothing
+	wait 200ms; not n0 is leased; not n1 is leased
+
+story the next membership change waits until no lease rests on the former votes (J12)
+	4 of 4 nodes run, and n2 is a keyless witness; call extend_by_former_votes n1 600ms
+	for n in n0 n1 n3: $n gets CONFIG_READY hash=2 changes_members=yes
+	wait 50ms; n0 submits CONFIG with value=2; wait 400ms; answered[REPLY_ACCEPTED] = 0
+	wait 300ms; reply ACCEPTED
+
+story the former votes begin no lease (J12)
+	a pair with a witness switches to four voters
+	power off n2; during 1s n0 holds the group
+	isolate n0; wait 200ms; restore all; wait 1s
+	not n0 is leased; kernels().node[n0].votes_total = 4
+
+story slow restarts end no lease while three nodes with a witness become a pair (J12)
+	4 of 4 nodes run, and n2 is a keyless witness
+	power off n3; the kernel of n3 answers nothing; wait 1s; clear events
+	give n3 removed=yes votes=0; n0 n1 agree on it without {n3}
+	for n in n0 n1: $n restarts for 1s into the new configuration
+	wait 1s; not n0.cluster.desired.changes_members; no event LEASE_EXPIRED; n_stopped = 0

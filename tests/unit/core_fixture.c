@@ -501,8 +501,10 @@ static void execute_action(struct world *w, uint8_t i, const struct core_action 
 		break;
 	case CORE_ACTION_LEASE:
 		w->lease[i] = to_world_time(w, i, a->lease.until);
-		if (w->kernels)
-			kernel_set_lease(w->kernels, i, a);
+		if (!w->kernels)
+			break;
+		kernel_update_votes(w->kernels, i, w->core[i]);
+		kernel_set_lease(w->kernels, i, a);
 		break;
 	case CORE_ACTION_EVENT:
 		record_event(w, i, &a->event);
@@ -805,8 +807,10 @@ void boot(struct world *w, uint8_t i)
 	assert_int_equal(create_core(w, i), 0);
 	w->budget[i] = -1;
 	drop_deferred_work(w, i);
-	if (w->kernels)
-		kernel_set_incarnation(w, i);
+	if (!w->kernels)
+		return;
+	kernel_update_votes(w->kernels, i, w->core[i]);
+	kernel_set_incarnation(w, i);
 }
 
 struct world *world_new(uint8_t n, uint8_t witnesses)
@@ -916,4 +920,6 @@ void reconfigure(struct world *w, uint8_t i)
 	assert_int_equal(core_reconfigure(w->core[i], &w->config, &core), 0);
 	core_free(w->core[i]);
 	w->core[i] = core;
+	if (w->kernels)
+		kernel_update_votes(w->kernels, i, core);
 }

@@ -55,14 +55,17 @@ static inline void kernel_boot(struct kernels *k, const struct core_config *conf
 	lease_reset_state(s);
 	k->base[i] = lease_unpack_generation(s->lease);
 	s->self = i;
-	s->votes_self = config->nodes[i].votes;
-	s->votes_total = 0;
-	for (uint8_t n = 0; n < config->n_nodes; n++) {
-		s->votes_total += config->nodes[n].votes;
-		s->peer[n].votes = n == i ? 0 : config->nodes[n].votes;
+	for (uint8_t n = 0; n < config->n_nodes; n++)
 		s->peer[n].configured = n != i;
-	}
 	s->progress_at = 0;
+}
+
+static inline void kernel_update_votes(struct kernels *k, uint8_t i, const struct core *core)
+{
+	uint32_t votes[NODES_MAX];
+
+	core_get_kernel_votes(core, votes);
+	lease_set_votes(&k->node[i], votes);
 }
 
 static inline void kernel_set_lease(struct kernels *k, uint8_t i, const struct core_action *a)

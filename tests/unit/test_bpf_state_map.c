@@ -64,10 +64,13 @@ TEST(grants_stay_ignored_across_a_hot_restart, setup)
 	assert_true(grant_suffices(1));
 }
 
-TEST(hot_restart_applies_new_votes, setup)
+/* The core decides when the new votes count (J12). */
+TEST(hot_restart_keeps_the_votes_until_they_are_set, setup)
 {
 	config.votes[3] = 1;
 	loader_resume_state(&kernel, &config);
+	assert_true(grant_suffices(1));
+	hb_bpf_set_votes(&kernel, config.votes);
 	assert_false(grant_suffices(1));
 }
 

@@ -24,6 +24,7 @@ static struct {
 	net_lease_fn *has_lease;
 	void *userdata;
 	struct hb_lease *helper_lease; /* the lease as holdfast-bgp sees it */
+	uint32_t core_votes[NODES_MAX], kernel_votes[NODES_MAX];
 } fake;
 
 FAKE(const struct hb_bpf_problem *, attacher_get_problem)(const struct attacher *, unsigned int nth)
@@ -31,6 +32,16 @@ FAKE(const struct hb_bpf_problem *, attacher_get_problem)(const struct attacher 
 	static const struct hb_bpf_problem problem = {.index = UNFILTERED_LINK, .error = -EBUSY};
 
 	return fake.has_unfiltered_link && nth == 0 ? &problem : NULL;
+}
+
+FAKE(void, core_get_kernel_votes)(const struct core *, uint32_t ret[NODES_MAX])
+{
+	memcpy(ret, fake.core_votes, sizeof fake.core_votes);
+}
+
+FAKE(void, hb_bpf_set_votes)(struct hb_bpf *, const uint32_t votes[NODES_MAX])
+{
+	memcpy(fake.kernel_votes, votes, sizeof fake.kernel_votes);
 }
 
 FAKE(void, hb_bpf_ignore_grants)(struct hb_bpf *, bool)
@@ -113,6 +124,14 @@ static bool set_lease(uint64_t number, ha_time until)
 					   .lease = {.number = number, .until = until}};
 
 	return datapath_set_lease(&datapath, &action);
+}
+
+/* The loader keeps the votes in a hot restart, although the nodes may have changed (J7, J12). */
+TEST(kernel_gets_the_votes_with_the_lease, setup)
+{
+	fake.core_votes[3] = 1;
+	(void)set_lease(1, HA_TIME_NEVER);
+	assert_int_equal(fake.kernel_votes[3], 1);
 }
 
 /* The address may already belong to another node (L3). */

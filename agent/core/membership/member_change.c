@@ -287,6 +287,7 @@ void member_change_migrate_state(const struct core *old, struct core *c)
 	if (!view_survives_change(old, &c->cfg))
 		let_view_expire(c);
 	votes_load_from_config(c);
+	lease_keep_former_votes(c, &old->cfg);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		struct peer *p = &c->peers[n];
 

@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Leases: the grants that this node gives to its peers, and its own lease, which requires grants
- * from a quorum (L1 to L8, V6, K7).
+ * from a quorum (L1 to L8, V6, K7, J12).
  */
 #include "agent/core/state.h"
+
+#include <string.h>
 
 /* This many losses of the lease within the window are reported, unless they were long (L22). */
 #define UNSTABLE_LOSSES	   3
@@ -183,6 +185,7 @@ void lease_terminate(struct core *c)
 	c->lease.number += c->lease.valid;
 	c->lease.valid = c->lease.by_even_split = false;
 	c->lease.until = c->lease.quorum_until = HA_TIME_ZERO;
+	memset(&c->lease.former, 0, sizeof c->lease.former);
 	local_hb(c)->lease_epoch = 0;
 	c->lease.grants_after = c->now;
 	/* Groups that failed here before the node lost its lease may be tried here again (G6). */
@@ -392,6 +395,83 @@ static void update_even_split_flag(struct core *c)
 	core_set_pending(c, TODO_GROUPS);
 }
 
+/* ---- membership changes with a keyless witness (J12) ---- */
+
+/* Whether the change to this node's configuration is still in progress, with all voters (J4). */
+static bool is_change_in_progress(const struct core *c)
+{
+	const struct cluster_desired *record = &c->desired.cluster;
+
+	return record->changes_members && record->config_hash == c->cfg.config_hash &&
+	       !cluster_has_reduced_voters(record);
+}
+
+void lease_keep_former_votes(struct core *c, const struct core_config *former)
+{
+	node_mask members = local_hb(c)->installed.members;
+
+	c->lease.former.count = c->lease.valid && is_change_in_progress(c) &&
+				votes_is_majority(c, members) &&
+				!votes_is_majority(c, members & ~c->membership.keyless);
+	for (uint8_t n = 0; n < NODES_MAX; n++)
+		c->lease.former.votes[n] = n < former->n_nodes ? former->nodes[n].votes : 0;
+}
+
+static bool is_former_majority(const struct core *c, node_mask mask)
+{
+	uint64_t votes = 0, total = 0;
+
+	for (uint8_t n = 0; n < NODES_MAX; n++) {
+		total += c->lease.former.votes[n];
+		votes += node_mask_has(mask, n) ? c->lease.former.votes[n] : 0;
+	}
+	return votes * 2 > total;
+}
+
+/*
+ * Returns the end of the lease by the former votes, or HA_TIME_ZERO. They cease to count for good
+ * when the change is over, because their majorities need not intersect those of the next change.
+ */
+static ha_time former_majority_grants_until(struct core *c, const ha_time until_by[NODES_MAX])
+{
+	node_mask granting = 0;
+	ha_time until;
+
+	if (!is_change_in_progress(c))
+		c->lease.former.count = false;
+	if (!c->lease.former.count)
+		return HA_TIME_ZERO;
+	until = sufficient_grants_until(c, until_by, is_former_majority, &granting);
+	c->lease.former.until = ha_time_max(c->lease.former.until, until);
+	return until;
+}
+
+/*
+ * Returns the end of a witness's lease during a membership change, or HA_TIME_ZERO. A restarting
+ * node grants it nothing, and without a lease it would cease to grant. It runs nothing, so a single
+ * grant is enough.
+ */
+static ha_time witness_grants_until(const struct core *c, const ha_time until_by[NODES_MAX])
+{
+	ha_time until = HA_TIME_ZERO;
+
+	if (!is_keyless(c, c->self) || !c->desired.cluster.changes_members)
+		return until;
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		until = ha_time_max(until, until_by[n]);
+	return until;
+}
+
+void core_get_kernel_votes(const struct core *c, uint32_t ret[NODES_MAX])
+{
+	for (uint8_t n = 0; n < NODES_MAX; n++)
+		ret[n] = c->lease.former.count ? c->lease.former.votes[n]
+			 : n < c->cfg.n_nodes  ? c->cfg.nodes[n].votes
+					       : 0;
+}
+
+/* ---- extending and publishing the lease ---- */
+
 /*
  * Extends a valid lease according to the grants received, regardless of the view in which they were
  * given (L3). In a two-node cluster with an arbiter, this also shortens an extra-long lease when
@@ -407,6 +487,8 @@ static void extend_lease(struct core *c)
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
 		until_by[n] = c->peers[n].lease_until;
 	until = majority_grants_until(c, until_by, &granting);
+	until = ha_time_max(until, former_majority_grants_until(c, until_by));
+	until = ha_time_max(until, witness_grants_until(c, until_by));
 	/* A majority has taken over from the quorum disk lock, which can now be released (B10b). */
 	if (c->cfg.disk_timeout_us && ha_time_before(c->lease.quorum_until, c->lease.until) &&
 	    ha_time_reached(c->lease.until, until))
@@ -448,6 +530,23 @@ bool lease_delays_voter_change(const struct core *c)
 {
 	return c->desired.cluster.voters != c->desired.cluster.next_voters && c->lease.valid &&
 	       ha_time_before(supported_until(c), c->lease.until);
+}
+
+bool lease_delays_member_change(const struct core *c)
+{
+	const struct cluster_desired *record = &c->desired.cluster;
+
+	return record->changes_members && record->config_hash != c->cfg.config_hash &&
+	       ha_time_before(c->now, c->lease.former.until) &&
+	       ha_time_before(supported_until(c), c->lease.former.until);
+}
+
+bool core_lease_needs_witness(const struct core *c)
+{
+	node_mask data_nodes = local_hb(c)->installed.members & ~c->membership.keyless;
+
+	return c->lease.valid && !node_local_holds_nothing(c) && c->membership.keyless &&
+	       !c->lease.former.count && !votes_is_majority(c, data_nodes);
 }
 
 /*
@@ -503,13 +602,15 @@ static void publish_lease_change(struct core *c)
 	    c->lease.reported.number == c->lease.number &&
 	    c->lease.reported.epoch == local_hb(c)->lease_epoch &&
 	    c->lease.reported.installed == installed &&
-	    c->lease.reported.daemon_only == daemon_only)
+	    c->lease.reported.daemon_only == daemon_only &&
+	    c->lease.reported.by_former_votes == c->lease.former.count)
 		return;
 	c->lease.reported.until = lease_end_for_datapath(c);
 	c->lease.reported.number = c->lease.number;
 	c->lease.reported.epoch = local_hb(c)->lease_epoch;
 	c->lease.reported.installed = installed;
 	c->lease.reported.daemon_only = daemon_only;
+	c->lease.reported.by_former_votes = c->lease.former.count;
 	struct core_action *a = core_emit_action(c, CORE_ACTION_LEASE);
 	a->lease.until = c->lease.reported.until;
 	a->lease.number = c->lease.number;

@@ -257,12 +257,23 @@ void datapath_ack_wakeup(struct bpf_datapath *datapath)
 	hb_bpf_ack_wakeup(datapath->programs);
 }
 
+void datapath_update_votes(struct bpf_datapath *datapath)
+{
+	uint32_t votes[NODES_MAX];
+
+	if (!datapath->programs)
+		return;
+	core_get_kernel_votes(datapath->ctx->core, votes);
+	hb_bpf_set_votes(datapath->programs, votes);
+}
+
 bool datapath_set_lease(struct bpf_datapath *datapath, const struct core_action *action)
 {
 	datapath->lease_until = action->lease.until;
 	datapath->lease_number = action->lease.number;
 	if (!datapath->programs)
 		return false;
+	datapath_update_votes(datapath);
 	hb_bpf_ignore_grants(datapath->programs, action->lease.daemon_only);
 	hb_bpf_set_lease(datapath->programs, action->lease.number, action->lease.until,
 			 action->lease.epoch, action->lease.installed);

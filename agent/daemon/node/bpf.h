@@ -86,6 +86,8 @@ void datapath_ack_wakeup(struct bpf_datapath *datapath);
  * probes instead of a heartbeat (K20).
  */
 void datapath_record_progress(struct bpf_datapath *datapath, ha_time now);
+/* Passes the core's votes to the kernel, which needs them while no daemon runs (J12). */
+void datapath_update_votes(struct bpf_datapath *datapath);
 /*
  * These functions execute CORE_ACTION_LEASE and CORE_ACTION_DELEGATE. datapath_set_lease() returns
  * true if the kernel enforces the lease for all floating IPs on every interface, or will soon
