@@ -23,7 +23,7 @@ from lib import (
     trigger_failover,
 )
 from power import PoweredCluster
-from test_member_change import FakeServiceManager, apply_config
+from test_member_change import FakeServiceManager, apply_config, known_node_names
 from test_volumes import VolumeCluster, start_cluster
 from test_voters import shut_down, wait_problem
 
@@ -31,6 +31,7 @@ pytestmark = pytest.mark.root
 WITNESS = 'n3'
 SECRET = 'a-secret-of-the-configuration'
 HOSTS = ('n1', 'n2')
+SLOW_RESTART = 1.5  # seconds; longer than a lease
 
 
 class Pair(Cluster):
@@ -236,12 +237,39 @@ def test_new_group_and_new_node(use_cluster):
     c.write_config('n4')
     c.start_responder('n4')
     c.start('n4')
-    with FakeServiceManager(c):
+    with FakeServiceManager(c, delay=SLOW_RESTART):
         apply_config(c, 'n1', c.config_text('n1'))
         owner = c.wait_stable()
     assert c.count_starts() == starts + 1
     c.power_off(owner)  # The three others are a majority only with the witness.
     c.wait_group('n4', 'web', current=[other(owner)])
+
+
+@pytest.mark.slow
+def test_third_node_removed(use_cluster):
+    """Until the change, the two nodes are a majority only with the witness (J12)."""
+    c = Pair(nodes=4)
+    c.groups = c.default_groups().replace(', "n4"', '')
+    use_cluster(c.up()).wait_healthy()
+    starts = c.count_starts()
+    c.cli('n1', 'node', 'stop', 'n4', '--yes', '--wait')
+    with FakeServiceManager(c, delay=SLOW_RESTART):
+        c.cli('n1', 'node', 'remove', 'n4', '--yes')
+        c.wait(
+            'a healthy pair',
+            lambda: all(known_node_names(c, node) == [*HOSTS, WITNESS] for node in HOSTS)
+            and all(c.status(node)['verdict']['level'] == 'healthy' for node in HOSTS),
+        )
+    assert c.count_starts() == starts
+
+
+def test_no_hand_over_while_the_lease_needs_the_witness(use_cluster):
+    c = use_cluster(Pair().up()).wait_healthy()
+    _, owner, _, _ = trigger_failover(c, c.power_off)
+    command = f'{BIN}/holdfastd', '--hand-over', '--config', f'{c.dir}/{owner}/conf'
+    result = c.run_in(owner, *command, check=False)
+    assert result.returncode == 75 and 'with the witness' in result.stderr + result.stdout
+    assert c.agents[owner].poll() is None
 
 
 @pytest.mark.slow

@@ -85,11 +85,18 @@ static enum successor_result wait_for_next_daemon(const char *run_directory,
 	return SUCCESSOR_NONE;
 }
 
-static bool does_lease_need_daemon(const char *run_directory)
+/* Returns why the lease could end while no daemon runs (K16a), or NULL. The string is static. */
+static const char *find_threat_to_lease(const char *run_directory)
 {
 	_cleanup_free_ struct core *core = hot_restart_read_core(run_directory);
 
-	return core && core_lease_needs_daemon(core);
+	if (core && core_lease_needs_daemon(core))
+		return "The other node is unreachable and did not stop cleanly, so this node keeps "
+		       "quorum only while holdfastd pings the arbiter";
+	if (core && core_lease_needs_witness(core))
+		return "Another node is down, so this node keeps quorum only while holdfastd "
+		       "exchanges heartbeats with the witness";
+	return NULL;
 }
 
 /* The groups that were online on this node when the old daemon exited. */
@@ -229,13 +236,13 @@ int hot_restart_running_daemon(const struct config *config, const char *path)
 			    "revert them, then run: holdfastd --hand-over");
 		return -EBUSY;
 	}
-	if (!old.stopped && does_lease_need_daemon(run_directory)) {
-		log_warning(
-			"the running holdfastd was not replaced, because a restart could interrupt "
-			"its groups. The other node is unreachable and did not stop cleanly, so "
-			"this node keeps quorum only while holdfastd pings the arbiter. When the "
-			"other node is back, run: holdfastd --hand-over. To restart the groups and "
-			"use this version now: systemctl restart holdfast");
+	blocker = old.stopped ? NULL : find_threat_to_lease(run_directory);
+	if (blocker) {
+		log_warning("the running holdfastd was not replaced, because a restart could "
+			    "interrupt its groups. %s. When the other node is back, run: holdfastd "
+			    "--hand-over. To restart the groups and use this version now: "
+			    "systemctl restart holdfast",
+			    blocker);
 		return -EBUSY;
 	}
 	if (program_find_executable(WORKER_PROGRAM, (char[PATH_MAX]){0}) < 0) {
