@@ -6,6 +6,7 @@ import glob
 import os
 import shutil
 import time
+from pathlib import Path
 
 import lib
 from demo_cluster import HTTP_PORT, DemoCluster
@@ -34,7 +35,8 @@ class ContainerCluster(DemoCluster, Machines):
         cluster = cls(directory, detection)
         try:
             return cluster.up()
-        except (lib.Failure, OSError):
+        except (lib.Failure, OSError) as error:
+            print('Cannot use containers:', str(error).partition('\n')[0])
             cluster.close()
             shutil.rmtree(cluster.dir, ignore_errors=True)
             return None
@@ -47,8 +49,8 @@ class ContainerCluster(DemoCluster, Machines):
             for path in glob.glob(f'{lib.BIN}/holdfast*')
         }
         files[f'{lib.TOP}/packaging/holdfast.service'] = 'lib/systemd/system/'
-        for name in 'holdfast', 'holdfast-rest':
-            files[f'{lib.TOP}/packaging/{name}.sysusers'] = f'lib/sysusers.d/{name}.conf'
+        for path in Path(lib.TOP, 'packaging').glob('*.sysusers'):
+            files[str(path)] = f'lib/sysusers.d/{path.stem}.conf'
         os.makedirs(f'{image}/etc/holdfast')
         for source, target in files.items():
             os.makedirs(os.path.dirname(f'{image}/usr/{target}'), exist_ok=True)
