@@ -17,6 +17,9 @@
 
 #include <string.h>
 
+/* Joining takes one or two timeouts (V2, V3), and a write of the state file. */
+#define JOIN_TIMEOUTS 5
+
 /* ---- kinds of requests ---- */
 
 /*
@@ -371,19 +374,45 @@ static bool conflicts_with_pending_request(const struct core *c, const struct re
 }
 
 /*
+ * Returns whether a node that may host groups has just become reachable, and is not a member yet.
+ * A node that cannot join ceases to count in time for a request to succeed.
+ */
+static bool is_host_joining(const struct core *c)
+{
+	uint64_t limit_us = JOIN_TIMEOUTS * c->cfg.timeout_us;
+	unsigned int n;
+
+	if (limit_us > c->cfg.request_timeout_us / 2)
+		limit_us = c->cfg.request_timeout_us / 2;
+	node_mask_for_each (n, votes_all_nodes(c) & ~local_hb(c)->installed.members) {
+		const struct peer *p = &c->peers[n];
+		ha_time since = ha_time_max(p->reachable_since, p->incarnation_since);
+
+		if (c->cfg.nodes[n].hosts && p->reachable && p->header.mode != NODE_MODE_STOPPED &&
+		    ha_time_since(c->now, since) < limit_us)
+			return true;
+	}
+	return false;
+}
+
+/*
  * Returns whether the request has to wait. A request that takes healthy groups off a node waits
  * while a member's daemon is unresponsive, because no node could start the groups yet (N4). A
  * request about the site waits for a recent read of etcd. A group stays in maintenance mode while
- * its configuration changes, because its owner could not hand it over otherwise (C4b).
+ * its configuration changes, because its owner could not hand it over otherwise (C4b). No
+ * maintenance mode ends while a node is joining, because a service may run there by hand (G37).
  */
 static bool must_defer_request(struct core *c, const struct request *r)
 {
 	bool unassigns_groups =
 		r->kind == REQUEST_GROUP_MOVE ||
 		(get_object_type(r) == REQUEST_ON_NODE && request_handlers[r->kind].moves_groups);
+	bool ends_maintenance = r->kind == REQUEST_CLUSTER_RESUME ||
+				r->kind == REQUEST_NODE_RESUME || r->kind == REQUEST_GROUP_RESUME;
 
 	return (unassigns_groups && core_has_unresponsive_member(c) &&
 		!core_in_maintenance_mode(c) && !is_request_already_applied(c, r)) ||
+	       (ends_maintenance && is_host_joining(c)) ||
 	       (r->kind == REQUEST_GROUP_RESUME && config_pause_holds_maintenance(c, r->group)) ||
 	       (get_object_type(r) == REQUEST_ON_SITE && !site_ready_for_request(c));
 }

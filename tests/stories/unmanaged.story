@@ -27,6 +27,23 @@ story after maintenance, a group waits for the probes of all nodes and returns t
 		n0 requests $resume of g0 -> ACCEPTED; n0 does not find r1; n1 finds r1 RUNNING
 		during 2s g0 nowhere; n2 does not find r1; within 1s g0 on n1
 
+define n1 has just rebooted during the $suspend of its group
+	cluster of 3; give r1 recheck=RECHECK_PROBE; boot all; within 10s g0 on n0
+	n0 requests GROUP_MOVE of g0 to n1 -> ACCEPTED; within 1s g0 on n1
+	n0 requests $suspend of g0 -> ACCEPTED
+	power off n1; wait 2s; boot n1; within 100ms n0.n1.state != PEER_UNREACHABLE
+
+story the end of maintenance waits for a node that is joining, where the service may run (G37)
+	for suspend,resume in CLUSTER_SUSPEND,CLUSTER_RESUME GROUP_SUSPEND,GROUP_RESUME
+		n1 has just rebooted during the $suspend of its group
+		n0 submits $resume of g0; wait 5ms; n0 does not find r1; n2 does not find r1
+		wait 200ms; reply ACCEPTED; n0 does not find r1; n2 does not find r1
+		during 1s g0 nowhere; n1 finds r1 RUNNING; within 1s g0 on n1
+
+story the end of maintenance does not wait long for a node that cannot join (G37)
+	n1 has just rebooted during the CLUSTER_SUSPEND of its group; set lose[n0][n1]=yes
+	n0 submits CLUSTER_RESUME; wait 300ms; n0.cluster.desired.mode != CLUSTER_SUSPENDED
+
 story after maintenance, a resource without a probe is stopped before its group starts (G37)
 	g0 loses n1 after CLUSTER_SUSPEND and its service needs STOP; set stuck[n2]={r1}
 	n0 requests CLUSTER_RESUME -> ACCEPTED; during 2s g0 nowhere
