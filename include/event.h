@@ -284,7 +284,7 @@ enum event_id {
 	EVENT_MONITOR_SKIPPED = 613, /* An error caused no recovery (enum monitor_skip). */
 	/* The monitor was healthy for long enough, and its counters are reset. */
 	EVENT_FAIL_COUNT_EXPIRED = 614,
-	/* 7xx: volumes. For IDs below 740, arg[0] is the volume's index. */
+	/* 7xx: volumes. For IDs below 730, arg[0] is the volume's index. */
 	EVENT_VOLUME_DEGRADED = 700, /* Writes continue without a replica. */
 	EVENT_VOLUME_IN_SYNC = 701,
 	EVENT_VOLUME_STALE_PROMOTED = 702, /* An administrator has promoted a stale replica. */
@@ -526,11 +526,14 @@ int event_monitor_arg_position(const struct event *event);
 /* Returns the index of the monitor that the event is about, or UINT16_MAX. */
 uint16_t event_monitor_index(const struct event *event);
 
-/* Whether the first argument is a volume index. */
-bool event_is_about_volume(const struct event *event);
-
 /* The type of object that an index in an event refers to. These values are stored on disk. */
 enum event_name_kind { NAMED_NODE = 1, NAMED_GROUP, NAMED_RESOURCE, NAMED_MONITOR, NAMED_VOLUME };
+
+/*
+ * Returns whether event->arg[position] is the index of an object of this kind. The placeholders in
+ * the catalogue's message determine that.
+ */
+bool event_arg_is_index(const struct event *event, size_t position, enum event_name_kind kind);
 
 /*
  * Resolves the object indexes in events to names. The strings belong to the provider of the

@@ -590,9 +590,23 @@ uint16_t event_monitor_index(const struct event *event)
 	return arg >= 0 && event->arg[arg] < MONITORS_MAX ? (uint16_t)event->arg[arg] : UINT16_MAX;
 }
 
-bool event_is_about_volume(const struct event *event)
+bool event_arg_is_index(const struct event *event, size_t position, enum event_name_kind kind)
 {
-	return event->id >= 700 && event->id < EVENT_VOLUME_HELPER_EXITED;
+	static const char *const endings[] = {
+		[NAMED_NODE] = "node}",
+		[NAMED_GROUP] = "group}",
+		[NAMED_RESOURCE] = "resource}",
+		[NAMED_VOLUME] = "volume}",
+	};
+	const struct event_info *info = event_lookup_info(event->id);
+
+	if (kind == NAMED_MONITOR)
+		return event_monitor_arg_position(event) == (int)position;
+	for (const char *s = info ? info->message : ""; (s = strchr(s, '{')); s++)
+		if (s[1] - '0' == (int)position &&
+		    strncmp(s + 2, endings[kind], strlen(endings[kind])) == 0)
+			return true;
+	return false;
 }
 
 /*

@@ -126,18 +126,15 @@ void event_names_remap_indexes(struct event_record *record, event_names_map_fn *
 {
 	const struct index_mapper f = {record, find_index, userdata};
 	struct event *event = &record->event;
-	int monitor = event_monitor_arg_position(event);
 
 	event->origin = (uint8_t)map_index(&f, NAMED_NODE, event->origin);
 	event->node = (uint8_t)map_index(&f, NAMED_NODE, event->node);
 	event->group = map_index(&f, NAMED_GROUP, event->group);
 	event->resource = map_index(&f, NAMED_RESOURCE, event->resource);
-	if (event->id == EVENT_GROUP_PLACED)
-		event->arg[1] = map_index(&f, NAMED_NODE, event->arg[1]);
-	if (monitor >= 0)
-		event->arg[monitor] = map_index(&f, NAMED_MONITOR, event->arg[monitor]);
-	if (event_is_about_volume(event))
-		event->arg[0] = map_index(&f, NAMED_VOLUME, event->arg[0]);
+	for (size_t i = 0; i < sizeof event->arg / sizeof event->arg[0]; i++)
+		for (enum event_name_kind kind = NAMED_NODE; kind <= NAMED_VOLUME; kind++)
+			if (event_arg_is_index(event, i, kind))
+				event->arg[i] = map_index(&f, kind, event->arg[i]);
 }
 
 static uint16_t find_index_in_config(void *userdata, enum event_name_kind kind, const char *name,

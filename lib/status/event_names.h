@@ -26,9 +26,9 @@ struct event_names event_names_from_record(const struct event_record *record);
 typedef uint16_t event_names_map_fn(void *userdata, enum event_name_kind kind, const char *name,
 				    uint16_t index);
 /*
- * Translates the indexes in an event record (nodes, group, resource, monitor and previous owner)
- * with the callback `find`. The names that are stored in the record no longer match the indexes
- * afterwards.
+ * Translates the indexes in an event record (nodes, group, resource, and the arguments that are
+ * indexes) with the callback `find`. The names that are stored in the record no longer match the
+ * indexes afterwards.
  */
 void event_names_remap_indexes(struct event_record *record, event_names_map_fn *find,
 			       void *userdata);

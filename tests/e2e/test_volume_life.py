@@ -64,6 +64,7 @@ def test_volume_fills_up_and_grows(c):
     c.run('n1', 'holdfast config apply new --yes --stop-groups')
     owner = c.wait_group('n3', 'app')['current']
     c.wait('the level on the witness', lambda: level(c, 'n3')['used_percent'] is not None)
+    assert level(c, 'n3')['used_percent'] < 50
     c.wait_healthy()
 
     def leave_free(mib):

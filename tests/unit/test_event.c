@@ -562,8 +562,9 @@ TEST(volume_of_an_event)
 	const struct event split = {.id = EVENT_VOLUME_SPLIT};
 	const struct event other = {.id = EVENT_AGENT_STARTED};
 
-	assert_true(event_is_about_volume(&split));
-	assert_false(event_is_about_volume(&other));
+	assert_true(event_arg_is_index(&split, 0, NAMED_VOLUME));
+	assert_false(event_arg_is_index(&split, 1, NAMED_VOLUME));
+	assert_false(event_arg_is_index(&other, 0, NAMED_VOLUME));
 }
 
 /* Every enum value has a name, and the names are unique. */

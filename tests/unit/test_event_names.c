@@ -17,9 +17,10 @@ struct namer {
 
 static const char *generate_name(void *userdata, enum event_name_kind kind, uint16_t index)
 {
-	static const uint16_t ends[] = {0, NODES_MAX, GROUPS_MAX, RESOURCES_MAX, MONITORS_MAX};
+	static const uint16_t ends[] = {
+		0, NODES_MAX, GROUPS_MAX, RESOURCES_MAX, MONITORS_MAX, VOLUMES_MAX};
 	struct namer *namer = userdata;
-	int n = index < ends[kind] ? snprintf(namer->name, NAME_SIZE, "%c%u", " ngrm"[kind], index)
+	int n = index < ends[kind] ? snprintf(namer->name, NAME_SIZE, "%c%u", " ngrmv"[kind], index)
 				   : -1;
 
 	for (; n > 0 && (size_t)n < namer->length; n++)
@@ -135,4 +136,45 @@ TEST(indices_are_translated_by_name)
 	event_names_remap_indexes(&record, find_reversed_index, NULL);
 	assert_int_equal(record.event.group, UINT16_MAX);
 	assert_int_equal(record.event.arg[0], 0xffffffff);
+}
+
+static uint16_t find_next_index(void *, enum event_name_kind, const char *, uint16_t index)
+{
+	return index + 1;
+}
+
+static const char *generate_previous_name(void *userdata, enum event_name_kind kind, uint16_t index)
+{
+	return index ? generate_name(userdata, kind, index - 1) : NULL;
+}
+
+/* The reader's configuration has one more object of each kind, at the beginning of the list. */
+TEST(every_message_survives_translation)
+{
+	const struct event_info *info;
+	struct namer namer = {0};
+	const struct event_names shifted = {.name = generate_previous_name, .userdata = &namer};
+
+	for (size_t i = 0; (info = event_info_by_index(i)); i++) {
+		const struct event event = {.id = info->id, .arg = {1, 1, 1, 1}};
+		const struct event_record original = make_record_with_names(&event, 0);
+		struct event_record record = original;
+		char text[512];
+
+		/* Sets of nodes are not translated. */
+		if (strstr(info->message, "nodes}"))
+			continue;
+		event_names_remap_indexes(&record, find_next_index, NULL);
+		check_message(&original,
+			      event_format_message(&record.event, &shifted, text, sizeof text));
+	}
+}
+
+TEST(translation_keeps_quantities)
+{
+	const struct event event = {.id = EVENT_FILL_LEVEL, .arg = {5ULL << 30, 8ULL << 30}};
+	struct event_record record = make_record_with_names(&event, 0);
+
+	event_names_remap_indexes(&record, find_next_index, NULL);
+	assert_memory_equal(record.event.arg, event.arg, sizeof event.arg);
 }
