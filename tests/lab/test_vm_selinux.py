@@ -151,5 +151,6 @@ def test_labels_are_those_of_the_policy():
     ours = '{/etc,/var/lib,/usr/sbin}/holdfast* {/etc,/run}/systemd/system/nginx.service.d'
     for i in ALL:
         assert not guest(i, f'restorecon -inRv {ours}')
-        assert read_types(i, '/run/holdfast') == ['var_run_t']  # as holdfast.cil assumes
         assert not find_denials(i)
+    for i in HOSTS:  # The witness runs no holdfastd.
+        assert read_types(i, '/run/holdfast') == ['var_run_t']  # as holdfast.cil assumes
