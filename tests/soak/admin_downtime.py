@@ -41,11 +41,12 @@ def overlap(periods, start, end):
     return sum(max(0, min(b, end) - max(a, start)) for a, b in merge(periods))
 
 
-def check_downtime(measured, reported, blind_spots=()):
+def check_downtime(measured, reported, blind_spots=(), maintenance=()):
     """Compares each incident, so that errors in opposite directions cannot cancel each other.
 
     Returns the error of each incident, and whether the tolerance alone covers it. A larger error
-    is accepted only as far as the report has declared that it cannot know.
+    is accepted only as far as the report has declared that it cannot know. Any blind spot may hide
+    an outage. Those in `maintenance` may also hide its end, if the service was started by hand.
     """
     measured, errors = merge(measured), []
     for start, end in merge([*measured, *(r[:2] for r in reported)], TOLERANCE_US):
@@ -55,7 +56,10 @@ def check_downtime(measured, reported, blind_spots=()):
         tolerance = TOLERANCE_US * max(1, len(found))
         blind = sum(overlap(blind_spots, a, b) for a, b in seen)
         too_little = tolerance + blind + sum(r.unnoticed for r in found)
-        too_much = tolerance + sum(r.unconfirmed for r in found)
+        periods = merge([*seen, *(r[:2] for r in found)])
+        by_hand = sum(overlap(maintenance, a, b) for a, b in periods)
+        by_hand -= sum(overlap(maintenance, a, b) for a, b in seen)
+        too_much = tolerance + by_hand + sum(r.unconfirmed for r in found)
         if not -too_little <= error <= too_much:
             raise Violation(
                 'downtime',
@@ -111,10 +115,13 @@ class Downtime:
             if not kinds or 'timer' in kinds:  # The job of a timer pauses between its runs.
                 continue
             reported = list(self.read_report(reply, group, since))
-            blind = [self.period(b) for b in reply['blind_spots'] if b['group'] in (None, group)]
+            spots = [b for b in reply['blind_spots'] if b['group'] in (None, group)]
+            blind = [self.period(b) for b in spots]
+            maintenance = [self.period(b) for b in spots if b['kind'] == 'maintenance']
             for entry in reported:
                 session.note(str(entry))
-            for error, is_exact in check_downtime(self.measure(group, since), reported, blind):
+            measured = self.measure(group, since)
+            for error, is_exact in check_downtime(measured, reported, blind, maintenance):
                 session.note(f'the downtime of {group} is wrong by {error / SECOND:+.3f} s')
                 how = '1 s' if is_exact else 'the stated uncertainty'
                 # Without a client, a service that is cut off but keeps running seems to serve.

@@ -11,11 +11,12 @@ def seconds(*values):
     return tuple(int(value * SECOND) for value in values)
 
 
-def check(measured, reported, blind_spots=()):
+def check(measured, reported, blind_spots=(), maintenance=()):
     return check_downtime(
         [seconds(*period) for period in measured],
         [Reported(*seconds(*entry)) for entry in reported],
         [seconds(*period) for period in blind_spots],
+        [seconds(*period) for period in maintenance],
     )
 
 
@@ -36,6 +37,13 @@ def test_wrong_report_is_rejected(reported):
 def test_errors_do_not_cancel_each_other():
     with pytest.raises(Violation):
         check([(10, 14), (30, 34)], [(10, 16), (30, 32)])
+
+
+def test_only_maintenance_mode_excuses_a_start_by_hand():
+    assert check([(10, 14)], [(10, 20)], maintenance=[(5, 20)]) == [(6 * SECOND, False)]
+    for wrong in {'blind_spots': [(5, 20)]}, {'maintenance': [(5, 16)]}:
+        with pytest.raises(Violation):
+            check([(10, 14)], [(10, 20)], **wrong)
 
 
 def test_stated_uncertainty_excuses_only_its_own_size():
