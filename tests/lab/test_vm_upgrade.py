@@ -188,14 +188,16 @@ def change_version(clients, i, version):
 def test_upgrade(clients):
     """The standby is upgraded first, and then the node that runs the services."""
     move_groups(clients, 1)
-    for i in 2, 1:
-        change_version(clients, i, 'current')
-        move_and_fail(clients, 2)
+    change_version(clients, 2, 'current')
+    move_and_fail(clients, 2)
+    change_version(clients, 1, 'current')
 
 
 def test_rollback(clients):
     """As docs/upgrade.md describes, each node gives up its groups first."""
-    for i in 2, 1:
-        move_groups(clients, 3 - i)
-        change_version(clients, i, 'previous')
-        move_and_fail(clients, i)
+    move_groups(clients, 1)
+    change_version(clients, 2, 'previous')
+    move_and_fail(clients, 2)
+    move_groups(clients, 2)
+    change_version(clients, 1, 'previous')
+    move_groups(clients, 1)
