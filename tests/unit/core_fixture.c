@@ -863,12 +863,13 @@ struct world *world_new(uint8_t n, uint8_t witnesses)
 
 void world_free(struct world *w)
 {
-	for (uint8_t i = 0; i < w->n; i++)
+	/* A test may have lowered `n` after the nodes had booted. */
+	for (uint8_t i = 0; i < N_MAX; i++) {
 		core_free(w->core[i]);
+		drop_deferred_work(w, i);
+	}
 	while (w->n_queue)
 		free(w->queue[--w->n_queue]);
-	for (uint8_t i = 0; i < w->n; i++)
-		drop_deferred_work(w, i);
 	free(w->kernels);
 	free(w);
 }
