@@ -401,7 +401,9 @@ static pid_t start_docker_container(void)
 {
 	if (system("pgrep --ns $$ --nslist pid containerd-shim") == 0)
 		skip(); /* The containers of this machine would count. */
-	return spawn_script(0, "./containerd-shim", "sleep 60 2>&- & echo $! >init; echo; wait",
+	return spawn_script(0, "./containerd-shim",
+			    "setpriv --pdeathsig KILL sleep infinity 2>&- & "
+			    "echo $! >init; echo; wait",
 			    "-namespace moby -id abc");
 }
 
