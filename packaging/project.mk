@@ -3,7 +3,7 @@
 # packaging/project also reads this file, so each value must be a literal on one line.
 VERSION := 0.11.0
 # The date of the release, which is also the time stamp of every file in the tarball and packages.
-RELEASE_DATE := 2027-01-08
+RELEASE_DATE := 2027-01-09
 # These two values are placeholders, and `make publish` refuses them (docs/releasing.md).
 MAINTAINER := The Holdfast team <holdfast@holdfast.invalid>
 URL := https://holdfast.invalid/
