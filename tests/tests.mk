@@ -180,7 +180,7 @@ check-selinux: deb ## the quick start and a replicated service in virtual machin
 check-ansible: deb ## create, reconfigure and upgrade a cluster of virtual machines with Ansible, with rolling reboots (root, 10 min)
 	$(needs) check
 	$(call pytest_vm,ansible)
-check-release: ## install build/release on virtual machines; power cut, upgrade, rollback and purge (root, after make release; 25 min)
+check-release: ## install build/release on virtual machines; power cut, upgrade, rollback and purge (root, after make release; 11 min)
 	$(needs) check
 	$(call pytest_vm,release)
 .PHONY: check-release check-selinux check-upgrade check-week
