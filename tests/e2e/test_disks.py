@@ -204,15 +204,13 @@ class NestedDiskCluster(DiskCluster):
         super().close()
 
     def disks(self, node):
-        """Returns the devices behind the outer and the inner mount point on a node."""
-        return (
-            self.within(
-                node,
-                f'cd {self.dir}; findmnt -n -o SOURCE -T data; findmnt -n -o SOURCE -T data/log',
-            )
-            .communicate()[0]
-            .split()
-        )
+        """Returns the devices that a write below the outer and the inner mount point would reach.
+
+        `findmnt --target` would also name a hidden mount.
+        """
+        names = {str(os.stat(device).st_rdev): device for device in (self.loop, self.inner)}
+        numbers = self.within(node, f'cd {self.dir}; stat -c %d data data/log').communicate()[0]
+        return [names.get(number, 'another device') for number in numbers.split()]
 
 
 def test_nested_mounts(use_cluster):
@@ -223,11 +221,20 @@ def test_nested_mounts(use_cluster):
     c.ready('db')
     owner = c.group('n1', 'db')['current']
     check(c.disks(owner) == [c.loop, c.inner], f'mounted in the wrong order: {c.disks(owner)}')
-    c.within(
+    # Without maintenance mode, the daemon could mount the disks again between these commands.
+    c.cli(owner, 'maintenance', 'on', '--wait')
+    reverse_order = c.within(
         owner,
-        f'cd {c.dir}; umount data/log data; mkdir data/log; mount {c.inner} data/log; mount '
-        f'{c.loop} data',
-    ).wait()
+        f'set -e; cd {c.dir}; umount data/log data; mkdir data/log; mount {c.inner} data/log; '
+        f'mount {c.loop} data',
+    )
+    check(reverse_order.wait() == 0, 'cannot mount the disks in reverse order')
+    check(c.disks(owner) == [c.loop, c.loop], f'the inner mount is not hidden: {c.disks(owner)}')
+    c.cli(owner, 'maintenance', 'off', '--wait')
+    c.wait('the inner mount to be visible again', lambda: c.disks(owner) == [c.loop, c.inner])
+    c.wait_group(owner, 'db', current=[owner])
+    mounts = c.within(owner, f'findmnt -n -o TARGET -S {c.inner}').communicate()[0].split()
+    check(mounts == [f'{c.dir}/data/log'], f'the hidden mount remains: {mounts}')
     target = other_node(c, owner)
     c.cli('n1', 'group', 'move', 'db', target, '--wait')
     check(
