@@ -159,6 +159,17 @@ def sh(*args, check=True, **kw):
     return r
 
 
+def read_complete_lines(path, offset=0):
+    """Returns the lines of a growing log from byte `offset` on, as bytes with their newlines.
+
+    A reader can see half of an append that crosses a page boundary. Iterating over the file would
+    then yield the two halves as separate lines, so the log is read at once and cut afterwards.
+    """
+    with open(path, 'rb') as f:
+        f.seek(offset)
+        return [line + b'\n' for line in f.read().split(b'\n')[:-1]]
+
+
 def read_all_processes(name):
     """Yields the pid and the first 64 kB of /proc/PID/`name` of each process."""
     for pid in filter(str.isdigit, os.listdir('/proc')):
@@ -892,8 +903,8 @@ groups = {self.groups or self.default_groups()};
     def told(self, name):
         """Returns the actions invoked on the service as (node, action), oldest first."""
         try:
-            with open(f'{self.dir}/{name}.log', encoding='ascii') as f:
-                return [tuple(line.split()) for line in f]
+            lines = read_complete_lines(f'{self.dir}/{name}.log')
+            return [tuple(line.decode('ascii').split()) for line in lines]
         except FileNotFoundError:
             return []
 

@@ -17,7 +17,7 @@ from pathlib import Path
 
 import pytest
 
-from lib import BIN, TOP, check, report
+from lib import BIN, TOP, check, read_complete_lines, report
 from test_groups import ServiceCluster, group_config, script_monitor
 
 pytestmark = pytest.mark.netns
@@ -43,8 +43,7 @@ class NotifyingCluster(ServiceCluster):
     def messages(self, what):
         """Returns the messages whose reasons match `what`, as (state, sending node)."""
         try:
-            with open(f'{self.dir}/messages', encoding='utf-8') as f:
-                told = [json.loads(line) for line in f if line.endswith('\n')]
+            told = [json.loads(line) for line in read_complete_lines(f'{self.dir}/messages')]
         except FileNotFoundError:
             return []
         # The reason for an incident can change while it lasts. The final message uses the latest

@@ -11,7 +11,7 @@ import time
 
 import pytest
 
-from lib import BIN, Cluster, Failure, build_helper, report
+from lib import BIN, Cluster, Failure, build_helper, read_complete_lines, report
 
 pytestmark = pytest.mark.root
 
@@ -44,10 +44,8 @@ class FakeWatchdog:
         cluster.wait('the device', lambda: self.all('mounted'))
 
     def lines(self):
-        with open(self.log, encoding='ascii') as f:
-            return [
-                (int(t), what, int(n)) for t, what, n in (x.split() for x in f if x.endswith('\n'))
-            ]
+        entries = (line.decode('ascii').split() for line in read_complete_lines(self.log))
+        return [(int(t), what, int(n)) for t, what, n in entries]
 
     def all(self, *kinds):
         return [x for x in self.lines() if x[1] in kinds]

@@ -11,6 +11,7 @@ import math
 import typing
 
 from admin_rigs import ADDED, HOSTS
+from lib import read_complete_lines
 
 SECOND = 1000000
 FRESH_US = SECOND // 2  # A service runs if its last write or reply is at most this old.
@@ -55,14 +56,10 @@ class Ledger:
         self.gaps = collections.defaultdict(list)  # service -> [(last write, next write)]
 
     def read(self):
-        with open(self.path, 'rb') as file:
-            file.seek(self.offset)
-            lines = file.readlines()
-        for line in lines:
-            if line.endswith(b'\n'):
-                self.offset += len(line)
-                time, service, node, started, event = line.decode('ascii').split()
-                self.record(int(time), (service, node, int(started)), event)
+        for line in read_complete_lines(self.path, self.offset):
+            self.offset += len(line)
+            time, service, node, started, event = line.decode('ascii').split()
+            self.record(int(time), (service, node, int(started)), event)
 
     def record(self, time, key, event):
         if event != 'write':

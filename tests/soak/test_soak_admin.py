@@ -2,6 +2,7 @@
 """Checks the random administrator without a cluster: its oracles, its coverage and its shortening.
 """
 import contextlib
+import io
 import math
 import re
 import types
@@ -60,6 +61,26 @@ def test_incomplete_line_is_read_later(ledger):
     ledger.path.write_text('10 db n1 1 start\n11 db n1 1 wri')
     ledger.read()
     ledger.path.write_text('10 db n1 1 start\n11 db n1 1 write\n')
+    ledger.read()
+    assert ledger.running(11)
+
+
+def test_line_that_is_completed_during_the_read_stays_whole(ledger):
+    class GrowingFile(io.FileIO):
+        """Gets the rest of its last line just after a read has reached its end."""
+
+        def readinto(self, buffer):
+            count = super().readinto(buffer)
+            if not count:
+                ledger.path.write_text('10 db n1 1 start\n11 db n1 1 write\n')
+            return count
+
+        readall = io.RawIOBase.readall
+        read = io.RawIOBase.read
+
+    ledger.path.write_text('10 db n1 1 start\n11 db n1 1 wri')
+    with mock.patch('builtins.open', lambda path, _: io.BufferedReader(GrowingFile(path))):
+        ledger.read()
     ledger.read()
     assert ledger.running(11)
 
