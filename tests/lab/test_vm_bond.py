@@ -58,23 +58,29 @@ def machine(machines):
     machines.start(1, set_up, ['san=0'], needs_package=False)
 
 
-def wait_for_status(level, text):
+def wait_for_status(reason=None, warning=None):
+    """Waits for these texts. The only other reason for "degraded" is that there is one node."""
+    expected = ['the cluster has only one node'] + ([reason] if reason else [])
+
     def matches():
         status = json.loads(guest(1, 'holdfast status --json', check=False) or '{}')
         verdict = status.get('verdict', {})
-        return verdict.get('level') == level and any(
-            text in line for line in verdict['reasons'] + status['warnings']
+        return (
+            verdict.get('level') == 'degraded'
+            and len(verdict['reasons']) == len(expected)
+            and all(any(text in line for line in verdict['reasons']) for text in expected)
+            and (not warning or any(warning in line for line in status['warnings']))
         )
 
-    wait(f'the status {level} with "{text}"', matches)
+    wait(f'the reasons {expected} and the warning "{warning}"', matches, 60)
 
 
 def test_bond_redundancy_is_reported():
     shared = 'heartbeat links 1 and 2 share device bond1'
-    wait_for_status('healthy', shared)
+    wait_for_status(warning=shared)
     guest(1, 'ip link set switch1 down')
-    wait_for_status('degraded', 'port port1 of bond bond1 is down (1 of 2 are up)')
+    wait_for_status(reason='port port1 of bond bond1 is down (1 of 2 are up)')
     guest(1, 'ip link set switch1 up')
-    wait_for_status('healthy', shared)
+    wait_for_status(warning=shared)
     guest(1, 'ip link set port1 nomaster')
-    wait_for_status('healthy', 'bond bond1 has only one port')
+    wait_for_status(warning='bond bond1 has only one port')
