@@ -2,10 +2,19 @@
 /* Tests the monitors of the local node: processes, user space and disks. */
 #include "tests/unit/monitor_fixture.h"
 
+#include <linux/sched.h>
 #include <signal.h>
 #include <sys/prctl.h>
 #include <sys/stat.h>
+#include <sys/syscall.h>
 #include <sys/wait.h>
+
+static _Noreturn void idle_until_killed(void)
+{
+	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
+	for (;;)
+		(void)pause();
+}
 
 /* Forks an idle process that has the given name from the start. */
 static pid_t spawn_idle_process(const char *name)
@@ -21,9 +30,7 @@ static pid_t spawn_idle_process(const char *name)
 		(void)prctl(PR_SET_NAME, own_name);
 		return pid;
 	}
-	(void)prctl(PR_SET_PDEATHSIG, SIGKILL);
-	for (;;)
-		(void)pause();
+	idle_until_killed();
 }
 
 static void kill_and_reap(pid_t pid)
@@ -104,31 +111,25 @@ TEST(invalid_pid_files, monitor_fixture_setup, monitor_fixture_teardown)
 }
 
 /*
- * Spawns a process that reuses the PID of an exited one. Returns -1 if this attempt failed or
- * choosing a PID is not permitted.
+ * Spawns an idle process that reuses the PID of an exited one. Returns -1 if choosing a PID is not
+ * permitted. Writing to ns_last_pid instead would make parallel tests reuse their PIDs too.
  */
 static pid_t spawn_with_pid(pid_t pid)
 {
-	FILE *file = fopen("/proc/sys/kernel/ns_last_pid", "we");
-	pid_t got;
+	struct clone_args args = {
+		.exit_signal = SIGCHLD, .set_tid = (uintptr_t)&pid, .set_tid_size = 1};
+	pid_t got = (pid_t)syscall(SYS_clone3, &args, sizeof args);
 
-	if (!file)
-		return -1;
-	(void)fprintf(file, "%d", (int)pid - 1);
-	if (fclose(file) != 0)
-		return -1;
-	got = spawn_idle_process("hf-other");
-	if (got == pid)
-		return got;
-	kill_and_reap(got);
-	return -1;
+	if (got == 0)
+		idle_until_killed();
+	return got;
 }
 
 /* pytest: root */
 TEST(reused_pid_is_detected, monitor_fixture_setup, monitor_fixture_teardown)
 {
 	struct monitor_fixture *w = *state;
-	pid_t first = spawn_idle_process("hf-first"), other = -1;
+	pid_t first = spawn_idle_process("hf-first"), other;
 	char want[300];
 
 	add_monitor(w, MONITOR_PID)->pid_file = fixture_path(w, "a.pid");
@@ -142,8 +143,7 @@ TEST(reused_pid_is_detected, monitor_fixture_setup, monitor_fixture_teardown)
 	monitor_set_running(w->monitors, 0, false, false);
 	run_loop_for(w, 200000);
 	kill_and_reap(first);
-	for (int i = 0; i < 200 && other < 0; i++)
-		other = spawn_with_pid(first);
+	other = spawn_with_pid(first);
 	if (other < 0) {
 		print_message("no process with a number of our choice, skipped\n");
 		skip();
