@@ -356,6 +356,7 @@ enum event_id {
 	EVENT_DATABASE_WARNING = 862,
 	EVENT_DATABASE_WARNING_CLEARED = 863,
 	EVENT_DATABASE_ACTION = 864,
+	EVENT_WRITES_DISCARDED = 865, /* by the failover of a promotable clone */
 	/* paths to shared disks (docs/storage-paths.md) */
 	EVENT_DISK_PATHS = 870,
 	EVENT_DISK_PATHS_FAILED = 871,
@@ -363,6 +364,7 @@ enum event_id {
 	EVENT_STORAGE_RESTORED = 873,
 	EVENT_STORAGE_HANDOVER = 874,
 	EVENT_STORAGE_WAIT = 875,
+	EVENT_MACHINE_PAUSABLE = 876,
 };
 
 /* The contents of EVENT_DISK_PATHS and EVENT_DISK_PATHS_FAILED. */

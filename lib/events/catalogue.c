@@ -888,6 +888,8 @@ static const struct event_info catalogue[] = {
 	 "a warning about database {resource} on {node} no longer applies{text}"},
 	{EVENT_DATABASE_ACTION, EVENT_NOTICE, "database-action", {NULL},
 	 "Holdfast took an automatic action for database {resource} on {node}{text}"},
+	{EVENT_WRITES_DISCARDED, EVENT_WARNING, "writes-discarded", {NULL},
+	 "the new primary of {resource} may lack writes that {node} had acknowledged{text}"},
 	/* ---- paths to shared disks ---- */
 	{EVENT_DISK_PATHS, EVENT_INFO, "disk-paths",
 	 {"working paths", "number of paths; 0 if the disk is no longer checked", "identity of "
@@ -908,6 +910,8 @@ static const struct event_info catalogue[] = {
 	{EVENT_STORAGE_WAIT, EVENT_ERROR, "storage-wait", {"time without a response"},
 	 "{origin} has had no path to a disk of group {group} for {0time}, and no other node can "
 	 "take the group over now. The group stays on {origin} until a path is restored{text}"},
+	{EVENT_MACHINE_PAUSABLE, EVENT_INFO, "machine-pausable", {NULL},
+	 "{origin} is a virtual machine, or of an unknown kind, and may be paused"},
 };
 /* clang-format on */
 
