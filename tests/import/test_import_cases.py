@@ -2,6 +2,9 @@
 """Imports small Pacemaker and keepalived configurations. The expected results follow the behaviour
 of the real tools (Pacemaker 2.1 and 3.0).
 """
+import json
+import subprocess
+
 import pytest
 
 from holdfast_import import command
@@ -812,3 +815,106 @@ def test_keepalived_refresh_interval(defaults, own, expected):
     ).encode()
     (fip,) = convert([('a.conf', text), ('b.conf', text)])['groups'][0]['resources']
     assert fip.get('refresh') == expected
+
+
+def import_files(tmp_path, *texts):
+    """Returns the imported text, the texts of the report and the mode of the written file."""
+    paths = [tmp_path / f'input{i}' for i in range(len(texts))]
+    for path, text in zip(paths, texts):
+        path.write_text(text)
+    output = tmp_path / 'new.conf'
+    done = subprocess.run(
+        [f'{BIN}/holdfast', 'import', '--json', '--output', output, *paths],
+        capture_output=True,
+        check=False,
+        umask=0o022,
+    )
+    report = [entry['text'] for entry in json.loads(done.stdout)['list']]
+    return output.read_text(), report, output.stat().st_mode & 0o777
+
+
+def clone_with_follower(agent, operation=''):
+    primitive = f'<primitive id="app" {agent}><operations>{operation}</operations></primitive>'
+    return cib(f'{R1}<clone id="all">{primitive}</clone>', colocation('r1', 'all'), nodes='ab')
+
+
+OCF_AGENT = 'class="ocf" provider="heartbeat" type="Dummy"'
+
+
+@pytest.mark.parametrize(
+    'agent, check',
+    [
+        (OCF_AGENT, 'monitor'),
+        ('class="lsb" type="app"', 'status'),
+        ('class="systemd" type="app"', 'app.service'),
+    ],
+)
+@pytest.mark.parametrize(
+    'times, expected',
+    [('interval="60s" timeout="300s"', ('60s', '300s')), ('interval="2min"', ('120s', '20s'))],
+)
+def test_follower_checks_a_clone_as_pacemaker_does(agent, check, times, expected):
+    text = clone_with_follower(agent, f'<op id="m" name="monitor" {times}/>')
+    config = convert([('cib.xml', text.encode())])
+    assert all('autostart' not in group for group in config['groups'])
+    assert config['monitors']
+    for monitor in config['monitors']:
+        assert monitor.get('command', [monitor.get('unit')])[-1] == check
+        assert (monitor['interval'], monitor['timeout']) == expected
+
+
+def test_added_check_of_a_clone_is_reported(tmp_path):
+    _, report, _ = import_files(tmp_path, clone_with_follower(OCF_AGENT))
+    assert any('every 5s' in line for line in report)
+
+
+def test_blocked_follower_names_the_cause(tmp_path):
+    secret = (
+        '<instance_attributes id="s"><nvpair id="p" name="passwd" value="x"/></instance_attributes>'
+    )
+    text = clone_with_follower(OCF_AGENT).replace('<operations>', secret + '<operations>')
+    _, report, _ = import_files(tmp_path, text)
+    assert any('depends on all' in line and 'needs a secret' in line for line in report)
+
+
+@pytest.mark.parametrize('score', ['-INFINITY', '100'])
+@pytest.mark.parametrize(
+    'attribute, condition',
+    [
+        ('#is_dc', 'operation="eq" value="false"'),
+        ('#is_dc', 'operation="ne" value="true"'),
+        ('#role', 'operation="defined"'),
+        ('#uname', 'operation="eq" value="home" value-source="param"'),
+        ('#site-name', 'operation="eq" value="paris"'),
+    ],
+)
+def test_rule_on_a_changing_value_is_reported(tmp_path, score, attribute, condition):
+    rule = (
+        f'<rsc_location id="l" rsc="r1"><rule id="r" score="{score}">'
+        f'<expression id="e" attribute="{attribute}" {condition}/></rule></rsc_location>'
+    )
+    _, report, _ = import_files(tmp_path, cib(R1, rule))
+    assert any('the rule' in line for line in report)
+
+
+@pytest.mark.parametrize(
+    'script, has_secret',
+    [
+        ('/usr/local/bin/check-db -uha -pExample1', True),
+        ('/usr/bin/mysqladmin ping --password=Example1', True),
+        ('/usr/bin/redis-cli -a Example1 ping', True),
+        ('/usr/bin/curl -sf http://ha:Example1@localhost/', True),
+        ('PGPASSWORD=Example1 psql -c select | grep -q 1', True),
+        ('/usr/bin/pg_isready -p5432 -U ha', False),
+        ('/usr/bin/ls -a /run', False),
+    ],
+)
+def test_password_in_a_check_stays_private(tmp_path, script, has_secret):
+    text = (
+        f'vrrp_script db {{\nscript "{script}"\n}}\nvrrp_instance a {{\ninterface eth0\n'
+        'virtual_router_id 1\nvirtual_ipaddress {\n10.0.0.9/24\n}\ntrack_script {\ndb\n}\n}\n'
+    )
+    _, report, mode = import_files(tmp_path, text, text)
+    assert mode == 0o600
+    assert any('seems to be a secret' in line for line in report) == has_secret
+    assert not any('Example1' in line for line in report)

@@ -358,6 +358,28 @@ def convert_primitive(name, kind, provider, agent, options, note):
     return made
 
 
+def make_status_command(made: Settings) -> list[str]:
+    """Returns the command with which Pacemaker monitors a resource. Raises NotImportable."""
+    if made['type'] == 'exec' and made['start'][1:] == ['start']:
+        return [made['start'][0], 'status']
+    if made['type'] != 'ocf':
+        raise NotImportable(f'a resource of type {made["type"]} has no status command')
+    if 'secrets' in made:
+        raise NotImportable('its agent needs a secret, which a command line must not have')
+    provider, _, agent = made['agent'].partition(':')
+    values = [f'OCF_RESKEY_{key}={value}' for key, value in made.get('parameters', {}).items()]
+    if len(values) > 50 or not all(map(is_valid_config_text, values)):
+        raise NotImportable('the parameters of its agent do not fit on a command line')
+    return [
+        '/usr/bin/env',
+        'OCF_ROOT=/usr/lib/ocf',
+        f'OCF_RESOURCE_INSTANCE={made["name"]}',
+        *values,
+        f'/usr/lib/ocf/resource.d/{provider}/{agent}',
+        'monitor',
+    ]
+
+
 def convert_promotable_drbd(name, options):
     """Converts a DRBD resource that Pacemaker promotes to an exec resource that runs drbdadm."""
     resource = options.take('drbd_resource')

@@ -16,6 +16,7 @@ from .agents import (
     convert_operation_timeouts,
     convert_promotable_operations,
     is_recurring_monitor,
+    make_status_command,
     parse_duration,
 )
 from .constraints import Constraints, Clone, Unit
@@ -26,11 +27,12 @@ from .target import (
     NameMapper,
     ImportRejected,
     parse_unicast_address,
-    is_valid_config_text,
 )
+from .xmltree import Node
 
 ROLES = {'Stopped', 'Started', 'Master', 'Slave', 'Promoted', 'Unpromoted'}
 ORDER_KINDS = {'Optional', 'Mandatory', 'Serialize'}
+PACEMAKER_TIMEOUT = '20s'  # of an operation that has none
 GONE_IN_4 = {'master', 'rkt', 'lifetime'}  # elements that version 4.0 of the CIB schema has removed
 MULTI_PROMOTED_REASON = (
     'a promotable clone must consist of one OCF resource with one promoted instance; two or '
@@ -694,7 +696,7 @@ class Cib(Constraints):
                 'Holdfast does not start this unit. Enable it on each node of the clone: systemctl '
                 f'enable --now {unit}',
             )
-            clone.gates.append({'type': 'systemd', 'unit': unit})
+            clone.gates.append({'type': 'systemd', 'unit': unit, **self.read_check_times(member)})
             self.mark_subtree_used(member)
         others = [member for member in members if member not in units]
         for at in clone.nodes if others else []:
@@ -713,37 +715,27 @@ class Cib(Constraints):
             self.add_unit(unit)
             self.of[unit.id] = clone
         for at, made in [(at, one) for at, unit in clone.units.items() for one in unit.resources]:
-            gate = self.make_instance_monitor(made)
-            if gate:
-                clone.gates.append(dict(gate, nodes=[at]))  # each instance has its own name
-            else:
-                clone.down = (
-                    clone.down or f'no health check can detect whether {clone.id} is running'
-                )
+            try:
+                gate = {'type': 'script', 'command': make_status_command(made)}
+            except NotImportable as error:
+                clone.down = clone.down or f'no health check can detect whether it runs: {error}'
+                continue
+            # Each instance has its own name.
+            clone.gates.append(dict(gate, nodes=[at], **self.read_check_times(made.at)))
         if others and not clone.down:
             self.report_to_check(
                 node, 'imported as one group per node. When you add a node, add a group for it'
             )
 
-    def make_instance_monitor(self, made):
-        """Returns a script monitor that runs the OCF monitor action of this clone instance, or None
-        if the action cannot be run as a plain command."""
-        if made['type'] != 'ocf' or 'secrets' in made:
-            return None
-        provider, _, agent = made['agent'].partition(':')
-        values = [f'OCF_RESKEY_{key}={value}' for key, value in made.get('parameters', {}).items()]
-        if len(values) > 50 or not all(map(is_valid_config_text, values)):
-            return None
+    def read_check_times(self, member: Node) -> dict[str, str]:
+        """Returns the interval and timeout with which Pacemaker monitors a member of a clone."""
+        times: dict[str, str] = {}
+        convert_monitor_operations(times, self.read_operations(member), self.op_timeout)
+        if not times:
+            return {}
         return {
-            'type': 'script',
-            'command': [
-                '/usr/bin/env',
-                'OCF_ROOT=/usr/lib/ocf',
-                f'OCF_RESOURCE_INSTANCE={made["name"]}',
-                *values,
-                f'/usr/lib/ocf/resource.d/{provider}/{agent}',
-                'monitor',
-            ],
+            'interval': times['check_interval'],
+            'timeout': times.get('check_timeout', PACEMAKER_TIMEOUT),
         }
 
     # ---- current status ----

@@ -16,6 +16,7 @@ from . import (
     vrrpscripts,
     xmltree,
 )
+from .passwords import report_secret_arguments
 from .repair import disable_group_autostart, validate_and_repair
 from .target import UNTIL_CUTOVER, ImportReport, ImportRejected, mask_control_chars
 
@@ -152,14 +153,19 @@ def select_converter(files, notes, own, tool=None):
     raise Failed(EXIT_ERRORS, path, f'unrecognized file format. {SUPPORTED_FORMATS_HINT}')
 
 
+def open_private(path: str, flags: int) -> int:
+    return os.open(path, flags, 0o600)
+
+
 def write_output(path, text):
-    """Writes to standard output, or to a new file. An existing file is never overwritten."""
+    """Writes to standard output, or to a new file that only its owner can read, because commands
+    may contain passwords. An existing file is never overwritten."""
     try:
         if path is None:
             sys.stdout.write(text)
             sys.stdout.flush()
             return
-        with open(path, 'x', encoding='utf-8') as file:
+        with open(path, 'x', encoding='utf-8', opener=open_private) as file:
             file.write(text)
     except OSError as error:
         raise Failed(
@@ -256,6 +262,7 @@ def run_import(files, output, in_json, stopped):
             EXIT_ERRORS, error.file or files[0], mask_control_chars(error.text), error.line
         ) from None
     writer, problems = validate_and_repair(find_tool(), source, config)
+    report_secret_arguments(source, writer)
     validated, problems = problems is not None, problems or []
     problems = sorted(
         problems + [(line, 'to do', text) for line, text in writer.todo],

@@ -4,6 +4,7 @@ import re
 
 from .rules import INFINITY, add_scores, evaluate_rule, compile_name_pattern, parse_score
 from .target import ImportRejected
+from .xmltree import Node
 
 PAIRS_MAX = 10000
 PROMOTED_ROLES, OTHER_ROLES = {'Master', 'Promoted'}, {'Slave', 'Unpromoted', 'Stopped'}
@@ -287,6 +288,15 @@ class Constraints:
                 block_autostart(clone, 'no node is allowed to run this clone')
                 self.report_not_imported(clone.node, clone.down)
 
+    def report_unknown_rule(self, node: Node, attribute: str, targets: list, is_ban: bool) -> None:
+        self.report_not_imported(
+            node,
+            f'Holdfast cannot follow this condition on "{attribute}", so the rule never applies'
+            + ('. Set "nodes" in the group, and then remove "autostart"' if is_ban else ''),
+        )
+        for target in targets if is_ban else []:
+            block_autostart(target, f'a ban that depends on "{attribute}" is not imported')
+
     def read_location_rule(self, node, rule, targets):
         score, named = parse_score(rule.get('score')), rule.get('score-attribute')
         watched = {e.get('attribute') for e in rule.within('expression')} | {named}
@@ -298,6 +308,9 @@ class Constraints:
         for name in self.nodes:
             found = evaluate_rule(rule, self.attributes[name], self.now)
             attributes |= found.attributes
+            if found.holds is None and found.unknown:
+                self.report_unknown_rule(node, found.unknown, targets, score == -INFINITY)
+                return
             if found.holds is None:
                 if score == -INFINITY:
                     self.report_not_imported(

@@ -292,6 +292,9 @@ class Keepalived:
     def report_not_imported(self, settings, text):
         self.add_report_entry(settings.at or self.instances[0][0].line, text, True)
 
+    def report_to_check(self, settings: Settings, text: str) -> None:
+        self.add_report_entry(settings.at or self.instances[0][0].line, text, False)
+
     # ---- nodes ----
 
     def choose_node_names(self, files):

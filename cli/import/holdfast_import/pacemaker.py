@@ -86,6 +86,8 @@ EQUIVALENT_VALUES = {
     'placement-strategy': 'default',
     'start-failure-is-fatal': 'true',
 }
+# The keys of a placement check that are not copied to its monitor as they are.
+OWN_GATE_KEYS = ('type', 'gate', 'interval', 'timeout')
 
 
 class Pacemaker:
@@ -524,17 +526,23 @@ class Pacemaker:
             name = self.monitor_names.get(f'{gate["type"]}-{made["name"]}' + (f'-{i}' if i else ''))
             monitor = Settings(name=name, type=gate['type'], at=group.units[0].node)
             monitor.update(
-                {key: value for key, value in gate.items() if key not in ('type', 'gate')}
+                {key: value for key, value in gate.items() if key not in OWN_GATE_KEYS}
             )
             monitor.update(
                 target=made['name'],
-                interval='5s',
-                timeout='20s' if gate['type'] == 'script' else '2s',
+                interval=gate.get('interval', '5s'),
+                timeout=gate.get('timeout', '20s' if gate['type'] == 'script' else '2s'),
                 retries=1,
                 controls_placement=gate['gate'],
             )
             if nodes:
                 monitor['nodes'] = nodes
+            if gate['type'] in ('script', 'systemd') and 'interval' not in gate:
+                self.report_to_check(
+                    monitor,
+                    'Pacemaker does not monitor the clone that this resource needs. Holdfast '
+                    f'checks it every {monitor["interval"]}, with a timeout of {monitor["timeout"]}',
+                )
             self.monitors.append(monitor)
 
     def make_exclusions(self):

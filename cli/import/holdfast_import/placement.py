@@ -46,7 +46,7 @@ def propagate_autostart_block(cib):
     for a, b, _, _ in cib.together:
         if isinstance(a, Clone) and isinstance(b, Unit):
             block_autostart(a, f'must be colocated with {b.id}')
-    again = True
+    again, causes = True, {}  # For each blocked item, the reason at the start of its chain.
     while again:
         again = False
         # Even with a finite colocation score, an address is useless without its service.
@@ -65,9 +65,8 @@ def propagate_autostart_block(cib):
             if not first.down or isinstance(first, Unit) and first.harmless:
                 continue
             if not then.down:
-                block_autostart(
-                    then, f'depends on {first.id}, which is disabled or not fully imported'
-                )
+                cause = causes[id(then)] = causes.get(id(first), first.down)
+                block_autostart(then, f'depends on {first.id}: {cause}')
                 again = True
 
 

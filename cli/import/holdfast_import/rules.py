@@ -9,6 +9,9 @@ INFINITY = 1000000
 SCORE = re.compile(r'[+-]?(\d{1,15}|INFINITY)', re.A)
 VARYING = None  # a rule result that is neither always true nor always false, or is unknown
 
+CONSTANT_ATTRIBUTES = {'#uname', '#id', '#kind'}
+VOLATILE_ATTRIBUTES = {'#is_dc', '#role'}
+
 
 def parse_score(text, default=0):
     if text is None or not SCORE.fullmatch(text.strip()):
@@ -93,18 +96,23 @@ class RuleResult:
     """The result of a rule for one node.
 
     `holds` is True, False, or None if the result varies. `changes` means that a future date will
-    change it. `attributes` are the node attributes that the rule uses, except for built-in ones.
+    change it. `attributes` are the node attributes that the rule uses, except for constant ones.
     """
 
     def __init__(self):
         self.holds, self.changes, self.attributes = True, False, set()
+        self.unknown = None  # an attribute whose comparison the importer cannot evaluate
 
 
 def evaluate_attribute_expression(expression, node, outcome):
     name, operation = expression.get('attribute', ''), expression.get('operation', '')
     value = node.get(name)
-    if not name.startswith('#'):
+    if name not in CONSTANT_ATTRIBUTES:
         outcome.attributes.add(name)
+    # The value to compare with is a parameter or meta attribute of the resource.
+    if name in VOLATILE_ATTRIBUTES or expression.get('value-source', 'literal') != 'literal':
+        outcome.unknown = outcome.unknown or name
+        return VARYING
     if operation in ('defined', 'not_defined'):
         return (value is not None) == (operation == 'defined')
     if operation not in OPERATIONS:
