@@ -2,6 +2,7 @@
 /* Presents the results of core_predict() to the status and to the method GetPrediction (G95). */
 #include "agent/manager/request.h"
 
+#include "lib/config/public_text.h"
 #include "lib/util/hex.h"
 
 /* Returns one prediction for each node. The caller frees the array. */
@@ -119,7 +120,7 @@ json_t *handle_get_prediction(struct request_context *req)
 {
 	_cleanup_free_ struct prediction *crash = predict(req, LOSS_CRASH),
 					 *stop = predict(req, LOSS_CLEAN_STOP);
-	json_auto_t *config = handle_get_config(req);
+	_cleanup_free_ char *config = exit_if_null(config_print_with_stand_ins(req->config));
 	json_t *nodes = json_array();
 
 	for (uint8_t n = 0; n < req->config->n_nodes; n++)
@@ -133,5 +134,7 @@ json_t *handle_get_prediction(struct request_context *req)
 					  "stop_outages", outages_to_json(req->health, n, &stop[n]),
 					  "stop_risks", risks_to_json(req->health, &stop[n]),
 					  "report", report_to_json(req->core, n)));
-	return json_pack("{s:O, s:o}", "config", json_object_get(config, "text"), "nodes", nodes);
+	/* A quotation mark in the configuration is ordinary text. */
+	agent_conn_show_output(true);
+	return json_pack("{s:o, s:o}", "config", status_string_to_json(config), "nodes", nodes);
 }

@@ -67,7 +67,8 @@ static void print_witness_key(struct config_slot *slot)
 	if (!node->keyless)
 		return;
 	hex_encode(node->witness_key, sizeof node->witness_key, text);
-	config_put_text(slot, slot->hide_secrets ? REDACTED : text);
+	/* A key of zeros is the stand-in of config_print_with_stand_ins(). */
+	config_put_text(slot, slot->hide_secrets && text[strspn(text, "0")] ? REDACTED : text);
 	explicit_bzero(text, sizeof text);
 }
 
