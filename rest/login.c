@@ -10,13 +10,10 @@
 #include <security/pam_appl.h>
 #include <string.h>
 
-static const uint32_t outcomes[] = {0,
-				    LOGIN_PASSWORD_OK,
-				    LOGIN_PASSWORD_OK | LOGIN_MAY_READ,
-				    LOGIN_PASSWORD_OK | LOGIN_MAY_READ | LOGIN_MAY_OPERATE,
-				    LOGIN_NO_USER,
-				    LOGIN_PASSWORD_OK | LOGIN_MAY_READ | LOGIN_MAY_OPERATE |
-					    LOGIN_MAY_CONFIGURE};
+static const uint32_t outcomes[] = {
+	0, LOGIN_PASSWORD_OK | LOGIN_MAY_READ,
+	LOGIN_PASSWORD_OK | LOGIN_MAY_READ | LOGIN_MAY_OPERATE, LOGIN_NO_USER,
+	LOGIN_PASSWORD_OK | LOGIN_MAY_READ | LOGIN_MAY_OPERATE | LOGIN_MAY_CONFIGURE};
 #define OUTCOMES (sizeof outcomes / sizeof *outcomes)
 
 /*
@@ -153,9 +150,8 @@ static const struct passwd *find_pam_account(pam_handle_t *pam)
 	return pam_get_item(pam, PAM_USER, &user) == PAM_SUCCESS && user ? getpwnam(user) : NULL;
 }
 
-static uint32_t get_user_permissions(const struct rest_config *config, pam_handle_t *pam)
+static uint32_t get_user_permissions(const struct rest_config *config, const struct passwd *account)
 {
-	const struct passwd *account = find_pam_account(pam);
 	gid_t gids[1024];
 	int n = sizeof gids / sizeof *gids;
 
@@ -177,6 +173,7 @@ static uint32_t authenticate_user(const struct rest_config *config, pam_handle_t
 				  int *ret_code)
 {
 	const int flags = PAM_SILENT | PAM_DISALLOW_NULL_AUTHTOK;
+	uint32_t rights;
 
 	*ret_code = pam_authenticate(pam, flags);
 	if (*ret_code != PAM_SUCCESS && !is_pam_denial(*ret_code))
@@ -191,8 +188,10 @@ static uint32_t authenticate_user(const struct rest_config *config, pam_handle_t
 		return 0;
 	*ret_code = pam_acct_mgmt(pam, flags);
 	if (*ret_code != PAM_SUCCESS)
-		return is_pam_denial(*ret_code) ? LOGIN_PASSWORD_OK : LOGIN_UNKNOWN;
-	return LOGIN_PASSWORD_OK | get_user_permissions(config, pam);
+		return is_pam_denial(*ret_code) ? 0 : LOGIN_UNKNOWN;
+	rights = get_user_permissions(config, find_pam_account(pam));
+	/* A refusal must not reveal that the password was right. */
+	return rights ? LOGIN_PASSWORD_OK | rights : 0;
 }
 
 static uint32_t run_pam_check(const struct rest_config *config, struct login_request *q)
@@ -213,6 +212,23 @@ static uint32_t run_pam_check(const struct rest_config *config, struct login_req
 	return bits;
 }
 
+/*
+ * The password of an account that may not log in is not checked at all, so that a client can
+ * neither test it nor have PAM lock the account. An unknown name may be one that PAM maps.
+ */
+static bool is_excluded_account(const struct rest_config *config, const struct login_request *q)
+{
+	const struct passwd *account = getpwnam(q->user);
+
+	if (!account || get_user_permissions(config, account))
+		return false;
+	log_notice("user %s from %s may not log in, because it is in none of the read_groups, "
+		   "operate_groups and configure_groups. To admit it: usermod -aG %s %s",
+		   q->user, q->source, config->read_groups ? *config->read_groups : "GROUP",
+		   q->user);
+	return true;
+}
+
 uint32_t login_check_password(const struct rest_config *config, struct login_request *q)
 {
 	/*
@@ -220,7 +236,10 @@ uint32_t login_check_password(const struct rest_config *config, struct login_req
 	 * the console only. Also reject an unprintable user name, which cannot be an account and
 	 * which PAM modules would write to their logs.
 	 */
-	uint32_t bits = *q->password && utf8_is_printable(q->user) ? run_pam_check(config, q) : 0;
+	uint32_t bits =
+		*q->password && utf8_is_printable(q->user) && !is_excluded_account(config, q)
+			? run_pam_check(config, q)
+			: 0;
 
 	explicit_bzero(q->password, sizeof q->password);
 	return bits;

@@ -22,7 +22,7 @@ struct login_request {
 };
 
 enum login_result_bits {
-	LOGIN_PASSWORD_OK = 1, /* The password is correct. */
+	LOGIN_PASSWORD_OK = 1, /* The login has succeeded. */
 	/* The account is usable and belongs to one of the read_groups or operate_groups. */
 	LOGIN_MAY_READ = 2,
 	LOGIN_MAY_OPERATE = 4,

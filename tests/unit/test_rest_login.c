@@ -43,11 +43,11 @@ TEST(account_states_and_groups)
 		{"first", "", 0},
 		{"second", PASSWORD, OPERATE},
 		{"viewer", PASSWORD, READ},
-		{"guest", PASSWORD, LOGIN_PASSWORD_OK},
+		{"guest", PASSWORD, 0},
 		{"locked", PASSWORD, 0},
-		{"expired", PASSWORD, LOGIN_PASSWORD_OK},
+		{"expired", PASSWORD, 0},
 		{"expired", "wrong", 0},
-		{"renew", PASSWORD, LOGIN_PASSWORD_OK},
+		{"renew", PASSWORD, 0},
 		{"open", "", 0}, /* rejected although the PAM service has nullok */
 		{"open", PASSWORD, 0},
 		{"stranger", PASSWORD, LOGIN_NO_USER},
@@ -82,10 +82,10 @@ TEST(pam_return_codes)
 		{"abort", "success", LOGIN_UNKNOWN},
 		{"system_err", "success", LOGIN_UNKNOWN},
 		{"service_err", "success", LOGIN_UNKNOWN},
-		{"success", "acct_expired", LOGIN_PASSWORD_OK},
-		{"success", "new_authtok_reqd", LOGIN_PASSWORD_OK},
-		{"success", "authtok_expired", LOGIN_PASSWORD_OK},
-		{"success", "perm_denied", LOGIN_PASSWORD_OK},
+		{"success", "acct_expired", 0},
+		{"success", "new_authtok_reqd", 0},
+		{"success", "authtok_expired", 0},
+		{"success", "perm_denied", 0},
 		{"success", "authinfo_unavail", LOGIN_UNKNOWN},
 		{"success", "system_err", LOGIN_UNKNOWN},
 	};
@@ -139,13 +139,8 @@ TEST(pam_service_configurations)
 
 TEST(result_survives_exit_status_encoding)
 {
-	static const uint32_t results[] = {0,
-					   LOGIN_PASSWORD_OK,
-					   READ,
-					   OPERATE,
-					   LOGIN_NO_USER,
-					   LOGIN_UNKNOWN,
-					   OPERATE | LOGIN_MAY_CONFIGURE};
+	static const uint32_t results[] = {
+		0, READ, OPERATE, LOGIN_NO_USER, LOGIN_UNKNOWN, OPERATE | LOGIN_MAY_CONFIGURE};
 	unsigned int good = 0;
 
 	for (size_t i = 0; i < sizeof results / sizeof *results; i++)
@@ -153,7 +148,7 @@ TEST(result_survives_exit_status_encoding)
 				 results[i]);
 	for (int status = 0; status < 256; status++)
 		good += login_from_exit_status(status) != LOGIN_UNKNOWN;
-	assert_int_equal(good, 6);
+	assert_int_equal(good, 5);
 	/*
 	 * The usual exit statuses of shells, programs and sanitizers must not be mistaken for a
 	 * login result.
