@@ -27,6 +27,9 @@
 #define REPLY_MARGIN_US (5 * USEC_PER_SEC)
 #define HMAC_KEY_SIZE	32
 #define RENEW_PART	4 /* A cached login is refreshed in the last quarter of its lifetime. */
+/* How often an open stream checks that its token, and its password, are still valid. */
+#define RECHECK_US	    USEC_PER_SEC
+#define RECHECK_PASSWORD_US (60 * USEC_PER_SEC)
 
 struct pending_login {
 	struct pending_login *next;
@@ -61,6 +64,7 @@ struct credentials {
 	/* The decoded name and password; wiped and freed by wipe_credentials(). */
 	gnutls_datum_t text;
 	const char *user, *password;
+	struct session session; /* Zero unless the credentials came from a token. */
 };
 
 static void wipe_credentials(struct credentials *c)
@@ -72,13 +76,13 @@ static void wipe_credentials(struct credentials *c)
 
 /* Decodes Basic credentials or a browser's Bearer token. */
 static bool decode_auth_header(const struct authenticator *auth, const char *header,
-			       gnutls_datum_t *ret)
+			       gnutls_datum_t *ret, struct session *ret_session)
 {
 	gnutls_datum_t base64;
 
 	if (strncasecmp(header, "Bearer ", 7) == 0)
 		return token_decrypt(auth->token_key, header + 7 + strspn(header + 7, " "),
-				     clock_wall_us() / USEC_PER_SEC, ret) >= 0;
+				     clock_wall_us() / USEC_PER_SEC, ret, ret_session) >= 0;
 	if (strncasecmp(header, "Basic ", 6) != 0)
 		return false;
 	header += 6 + strspn(header + 6, " ");
@@ -95,7 +99,8 @@ static bool parse_credentials(const struct authenticator *auth, const char *head
 {
 	unsigned char *colon;
 
-	if (!header || strlen(header) > HEADER_MAX || !decode_auth_header(auth, header, &c->text))
+	if (!header || strlen(header) > HEADER_MAX ||
+	    !decode_auth_header(auth, header, &c->text, &c->session))
 		return false;
 	colon = memchr(c->text.data, ':', c->text.size);
 	if (!colon || memchr(c->text.data, '\0', c->text.size))
@@ -153,6 +158,18 @@ char *auth_format_user_name(const struct request *r, char user[AUTH_USER_SIZE])
 	user[n] = '\0';
 	wipe_credentials(&c);
 	return user;
+}
+
+bool auth_read_session(struct request *r)
+{
+	struct credentials c = {0};
+
+	/* The sessions of a compatibility API never leave this node, and end in their own way. */
+	if (!r->authorization &&
+	    parse_credentials(r->gateway->auth, get_authorization_header(r), &c))
+		r->session = c.session;
+	wipe_credentials(&c);
+	return *r->session.id;
 }
 
 int auth_create_token(const struct request *r, uint64_t until_s, char ret[TOKEN_TEXT_SIZE])
@@ -506,6 +523,9 @@ bool auth_authenticate_request(struct authenticator *auth, struct request *r)
 	const char *header = get_authorization_header(r);
 	struct login_digest d;
 
+	r->checked_at = r->password_checked_at = clock_boottime();
+	if (auth_read_session(r) && !session_check(r, 0))
+		return false;
 	if (api_token_is_in_header(header)) {
 		api_token_authenticate(r, header);
 	} else if (parse_credentials(auth, header, &c)) {
@@ -520,6 +540,24 @@ bool auth_authenticate_request(struct authenticator *auth, struct request *r)
 	if (!r->login && r->failure.kind == FAILURE_NONE)
 		(void)failure_set(&r->failure, FAILURE_LOGIN, "%s", "");
 	return r->login;
+}
+
+bool auth_is_revoked(struct request *r)
+{
+	ha_time now = clock_boottime();
+
+	if (r->failure.kind == FAILURE_LOGIN || ha_time_since(now, r->checked_at) < RECHECK_US)
+		return r->failure.kind == FAILURE_LOGIN;
+	r->failure = (struct failure){};
+	r->checked_at = now;
+	if (api_token_is_in_header(get_authorization_header(r)) ||
+	    ha_time_since(now, r->password_checked_at) >= RECHECK_PASSWORD_US) {
+		r->login = 0;
+		(void)auth_authenticate_request(r->gateway->auth, r);
+	} else if (*r->session.id) {
+		(void)session_check(r, RECHECK_US);
+	}
+	return r->failure.kind == FAILURE_LOGIN;
 }
 
 bool auth_check_permission(struct request *r, enum permission needed)

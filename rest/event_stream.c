@@ -25,6 +25,7 @@
 struct stream {
 	const struct gateway *gateway;
 	struct connection *connection;
+	struct request *request;
 	struct varlink_client *client; /* NULL while reconnecting to the agent. */
 	json_t *parameters; /* Parameters for resubscribing after the last event received. */
 	char *text;	    /* Output buffer. The bytes from `at` to `n` have not been sent yet. */
@@ -162,7 +163,8 @@ static ssize_t supply_event_stream_data(void *cls, uint64_t, char *buffer, size_
 
 	gateway_lock();
 	s->connection->deadline = HA_TIME_NEVER;
-	while (s->at == s->n && !s->gateway->draining && !s->connection->closing)
+	while (s->at == s->n && !s->gateway->draining && !s->connection->closing &&
+	       !auth_is_revoked(s->request))
 		poll_agent_events(s);
 	gateway_unlock();
 	n = s->n - s->at < max ? s->n - s->at : max;
@@ -225,6 +227,7 @@ static struct MHD_Response *start_event_stream(struct request *r, json_t *parame
 	}
 	*s = (struct stream){.gateway = g,
 			     .connection = r->connection,
+			     .request = r,
 			     .parameters = json_incref(parameters),
 			     .only_new = !json_object_get(parameters, "since") &&
 					 !json_object_get(parameters, "limit"),

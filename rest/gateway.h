@@ -11,6 +11,7 @@
  *   rest/listener.c      accepts connections
  *   rest/status_cache.c    caches the agent's status
  *   rest/api_token.c   checks API tokens
+ *   rest/session.c     checks and ends sessions
  *   rest/execute.c     executes operations
  *   rest/event_stream.c    streams events
  *   rest/live.c      streams status changes
@@ -220,6 +221,8 @@ struct request {
 	const char *allowed;	/* Value of the Allow header. */
 	struct failure failure; /* The request's error; FAILURE_NONE until one occurs. */
 	uint32_t login;		/* A mask of enum login_result_bits; 0 if not authenticated. */
+	struct session session; /* Zero unless the client has sent a session token. */
+	ha_time checked_at, password_checked_at; /* See auth_is_revoked(). */
 	/*
 	 * The request is waiting for a password check, which requests with the same credentials
 	 * share.
@@ -273,6 +276,13 @@ struct authenticator *auth_free(struct authenticator *auth);
  * sets r->failure.
  */
 bool auth_authenticate_request(struct authenticator *auth, struct request *r);
+/*
+ * Returns true once the credentials of a request that lasts, such as a stream, are known to have
+ * become invalid. Call it often: it limits its own rate. May block.
+ */
+bool auth_is_revoked(struct request *r);
+/* Sets r->session and returns true if the request has a session token that has not expired. */
+bool auth_read_session(struct request *r);
 /* Returns true if the authenticated client has the permission; otherwise sets r->failure. */
 bool auth_check_permission(struct request *r, enum permission needed);
 /*
@@ -304,6 +314,21 @@ struct api_token_cache {
 bool api_token_is_in_header(const char *header);
 /* Sets r->login and r->user if the token is valid, or r->failure if that is unknown. May block. */
 void api_token_authenticate(struct request *r, const char *header);
+
+/* ---- session.c ---- */
+
+struct session_cache {
+	struct ended_sessions ended;
+	ha_time fetched_at;
+};
+
+/*
+ * Returns whether r->session continues, and otherwise sets r->failure. The daemon's list of logouts
+ * may be `age_us` old. May block.
+ */
+bool session_check(struct request *r, uint64_t age_us);
+/* Handles a logout; r->failure holds the outcome. Blocks. */
+void session_end(struct request *r);
 
 /* ---- agent_client.c ---- */
 
@@ -513,6 +538,7 @@ struct gateway {
 	struct status_cache status;
 	struct site_role_cache roles;
 	struct api_token_cache tokens;
+	struct session_cache sessions;
 	bool creating_report;
 	struct live live;
 	struct metrics_gateway counters;

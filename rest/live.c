@@ -101,10 +101,8 @@ bool live_status_equal(const json_t *a, const json_t *b)
 #define FRESH_US      (3 * USEC_PER_SEC)
 #define SITES_ROUNDS  10
 #define LAG_ROUNDS    3
-/* A stream is closed after this time, so that the client must authenticate again. */
-#define STREAM_LIFETIME_US (600 * USEC_PER_SEC)
-#define EVENTS_SHOWN	   100
-#define CALL_US		   (5 * USEC_PER_SEC)
+#define EVENTS_SHOWN  100
+#define CALL_US	      (5 * USEC_PER_SEC)
 /* Timeout for the query for recent failovers. It is longer than the agent's own timeout. */
 #define SEARCH_US (25 * USEC_PER_SEC)
 /* The pause between two queries for failovers is this multiple of the last query's duration. */
@@ -116,12 +114,12 @@ bool live_status_equal(const json_t *a, const json_t *b)
 struct viewer {
 	struct gateway *gateway;
 	struct connection *connection;
+	struct request *request;
 	char *text; /* Output buffer. The bytes from `at` to `n` have not been sent yet. */
 	size_t at, n;
 	/* The values of live.round and live.changed when this viewer was last updated. */
 	uint64_t round, changed;
 	json_int_t event; /* Number of the newest event that this viewer has received. */
-	ha_time until;
 };
 
 /* ---- Polling the agent ---- */
@@ -354,7 +352,7 @@ static void prepare_viewer_update(struct viewer *v)
 static bool viewer_has_output_or_must_close(const struct viewer *v)
 {
 	return v->at < v->n || v->gateway->draining || v->connection->closing ||
-	       ha_time_reached(v->until, clock_boottime());
+	       auth_is_revoked(v->request);
 }
 
 /*
@@ -401,9 +399,7 @@ static struct MHD_Response *start_status_stream(struct request *r)
 
 	if (!v)
 		return NULL;
-	*v = (struct viewer){.gateway = r->gateway,
-			     .connection = r->connection,
-			     .until = ha_time_add(clock_boottime(), STREAM_LIFETIME_US)};
+	*v = (struct viewer){.gateway = r->gateway, .connection = r->connection, .request = r};
 	response = MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, BLOCK,
 						     supply_status_stream_data, v, viewer_free);
 	if (!response) {

@@ -262,10 +262,10 @@ static void validate_and_route(struct request *r)
 /* ---- Request processing ---- */
 
 /*
- * Handles GET requests that are not served from the cached status. Returns the response, or NULL if
- * the caller must build one from r->failure or r->result.
+ * Handles the requests that are neither operations nor served from the cached status. Returns the
+ * response, or NULL if the caller must build one from r->failure or r->result.
  */
-static struct MHD_Response *handle_uncached_get(struct request *r)
+static struct MHD_Response *handle_uncached_request(struct request *r)
 {
 	switch ((unsigned int)r->route.endpoint) {
 	case ENDPOINT_PAGE:
@@ -274,6 +274,9 @@ static struct MHD_Response *handle_uncached_get(struct request *r)
 		return live_handle_status(r);
 	case ENDPOINT_LOGIN:
 		web_ui_issue_token(r);
+		return NULL;
+	case ENDPOINT_LOGOUT:
+		session_end(r);
 		return NULL;
 	case ENDPOINT_FAILOVERS:
 		live_handle_failovers(r);
@@ -310,7 +313,7 @@ static enum MHD_Result dispatch_request(struct request *r)
 	if (endpoint < ENDPOINT_EVENTS)
 		return reply_from_cached_status(r);
 	response = endpoint >= ENDPOINT_SERVICES ? rest_get_services_or_jobs(r)
-						 : handle_uncached_get(r);
+						 : handle_uncached_request(r);
 	return response ? queue_response(r, response) : reply_with_result_object(r);
 }
 

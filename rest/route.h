@@ -36,6 +36,7 @@ enum endpoint {
 	ENDPOINT_CONFIG,
 	ENDPOINT_REPORT,
 	ENDPOINT_LOGIN,
+	ENDPOINT_LOGOUT, /* a POST that changes nothing in the cluster */
 	ENDPOINT_OPENAPI,
 	ENDPOINT_PAGE, /* A file of the web UI. */
 	/* Services and jobs (rest/services.c). A POST among these is an operation of the daemon. */

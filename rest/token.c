@@ -3,6 +3,7 @@
 #include "rest/token.h"
 
 #include "lib/util/file.h"
+#include "lib/util/hex.h"
 #include "lib/util/log.h"
 
 #include <endian.h>
@@ -89,7 +90,7 @@ int token_encrypt(const uint8_t key[TOKEN_KEY_SIZE], const void *text, size_t n,
 
 /* Replaces *token with its plaintext. */
 static int decrypt_in_place(const uint8_t key[TOKEN_KEY_SIZE], gnutls_datum_t *token,
-			    uint64_t *ret_until_s)
+			    struct session *ret_session)
 {
 	unsigned char plain[PLAIN_MAX];
 	uint64_t until;
@@ -110,7 +111,9 @@ static int decrypt_in_place(const uint8_t key[TOKEN_KEY_SIZE], gnutls_datum_t *t
 	if (r < 0)
 		return -EBADMSG;
 	memcpy(&until, plain, sizeof until);
-	*ret_until_s = be64toh(until);
+	ret_session->until_s = be64toh(until);
+	static_assert(SESSION_ID_SIZE == 2 * NONCE_SIZE + 1);
+	hex_encode(token->data, NONCE_SIZE, ret_session->id);
 	token->size = (unsigned int)(n - sizeof until);
 	memcpy(token->data, plain + sizeof until, token->size);
 	explicit_bzero(plain, sizeof plain);
@@ -118,18 +121,17 @@ static int decrypt_in_place(const uint8_t key[TOKEN_KEY_SIZE], gnutls_datum_t *t
 }
 
 int token_decrypt(const uint8_t key[TOKEN_KEY_SIZE], const char *token, uint64_t now_s,
-		  gnutls_datum_t *ret)
+		  gnutls_datum_t *ret, struct session *ret_session)
 {
 	const gnutls_datum_t base64 = {(unsigned char *)token, (unsigned int)strlen(token)};
 	gnutls_datum_t text = {NULL, 0};
-	uint64_t until_s = 0;
 	int r;
 
 	if (base64.size == 0 || base64.size >= TOKEN_TEXT_SIZE ||
 	    gnutls_base64_decode2(&base64, &text) < 0)
 		return -EBADMSG;
-	r = decrypt_in_place(key, &text, &until_s);
-	if (r >= 0 && now_s >= until_s)
+	r = decrypt_in_place(key, &text, ret_session);
+	if (r >= 0 && now_s >= ret_session->until_s)
 		r = -ETIMEDOUT;
 	if (r >= 0) {
 		*ret = text;

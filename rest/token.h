@@ -9,6 +9,7 @@
  * the token if this node fails.
  */
 
+#include "lib/status/ended_sessions.h"
 #include "lib/util/cleanup.h"
 
 #include <gnutls/gnutls.h>
@@ -29,9 +30,9 @@ _must_check_ int token_encrypt(const uint8_t key[TOKEN_KEY_SIZE], const void *te
 			       uint64_t until_s, char ret[TOKEN_TEXT_SIZE]);
 /*
  * Decrypts a token; free *ret with gnutls_free(). Returns -EBADMSG if it was not made with this
- * key, or -ETIMEDOUT if it has expired.
+ * key, or -ETIMEDOUT if it has expired. The token's nonce identifies the session.
  */
 _must_check_ int token_decrypt(const uint8_t key[TOKEN_KEY_SIZE], const char *token, uint64_t now_s,
-			       gnutls_datum_t *ret);
+			       gnutls_datum_t *ret, struct session *ret_session);
 
 #endif

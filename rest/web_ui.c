@@ -12,12 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-/*
- * Lifetime of a login token, in seconds. A web UI that stays open renews the token before the
- * expiry time.
- */
-#define LOGIN_S	    (12 * 3600)
-#define POLICY_SIZE 6000
+#define POLICY_SIZE 400
 #define ALLOWED	    "authorization, content-type"
 
 /* ---- files ---- */
@@ -66,27 +61,19 @@ static const char *get_url_scheme(const struct request *r)
 
 /*
  * Adds the Content-Security-Policy and related headers. They allow the browser to run only our own
- * scripts and to connect only to this cluster's API servers, and forbid embedding the web UI in
- * another page.
+ * scripts, and forbid embedding the web UI in another page. Any client gets them, so they name no
+ * other node. The page itself narrows connect-src to the nodes after the login (page/net.js).
  */
 static void add_security_headers(struct request *r, struct MHD_Response *response)
 {
-	char policy[POLICY_SIZE], url[PEER_URL_SIZE];
-	struct failure ignored;
-	const json_t *status = status_cache_get(r->gateway, true, &ignored), *server;
-	size_t n = (size_t)snprintf(policy, sizeof policy,
-				    "default-src 'none'; script-src 'self'; style-src 'self'; "
-				    "img-src 'self'; base-uri 'none'; form-action 'none'; "
-				    "frame-ancestors 'none'; require-trusted-types-for 'script'; "
-				    "trusted-types 'none'; connect-src 'self'");
+	char policy[POLICY_SIZE];
 
-	field_each (server, status, "nodes")
-		if (!field_get_bool(server, "self") &&
-		    peer_origin_build_url(status, get_url_scheme(r),
-					  get_header_or_empty(r, MHD_HTTP_HEADER_HOST),
-					  field_get_string(server, "name"), url) &&
-		    n + strlen(url) + 1 < sizeof policy)
-			n += (size_t)snprintf(policy + n, sizeof policy - n, " %s", url);
+	(void)snprintf(policy, sizeof policy,
+		       "default-src 'none'; script-src 'self'; style-src 'self'; "
+		       "img-src 'self'; base-uri 'none'; form-action 'none'; "
+		       "frame-ancestors 'none'; require-trusted-types-for 'script'; "
+		       "trusted-types 'none'; connect-src 'self' %s://*:*",
+		       get_url_scheme(r));
 	(void)MHD_add_response_header(response, "Content-Security-Policy", policy);
 	(void)MHD_add_response_header(response, "X-Frame-Options", "DENY");
 	(void)MHD_add_response_header(response, "Referrer-Policy", "no-referrer");
@@ -143,7 +130,8 @@ static json_t *list_node_ui_urls(struct request *r)
 
 void web_ui_issue_token(struct request *r)
 {
-	uint64_t until_s = clock_wall_us() / USEC_PER_SEC + LOGIN_S;
+	uint64_t now_s = clock_wall_us() / USEC_PER_SEC;
+	uint64_t until_s = *r->session.id ? r->session.until_s : now_s + SESSION_AGE_MAX_S;
 	char user[AUTH_USER_SIZE], token[TOKEN_TEXT_SIZE];
 
 	if (*r->user) {
@@ -151,16 +139,22 @@ void web_ui_issue_token(struct request *r)
 				  "a session needs a password, and not an API token");
 		return;
 	}
-	if (auth_create_token(r, until_s, token) < 0) {
+	/* A session keeps its token, so that it neither outlives its age nor escapes a logout. */
+	if (*r->session.id) {
+		const char *old =
+			request_header(r, MHD_HTTP_HEADER_AUTHORIZATION) + strlen("Bearer");
+
+		(void)snprintf(token, sizeof token, "%s", old + strspn(old, " "));
+	} else if (auth_create_token(r, until_s, token) < 0) {
 		(void)failure_set(&r->failure, FAILURE_PROCESSING,
 				  "the session token cannot be encrypted");
 		return;
 	}
-	r->result = json_pack("{s:s, s:s, s:b, s:b, s:i, s:o}", "token", token, "user",
-			      auth_format_user_name(r, user), "may_operate",
-			      (r->login & LOGIN_MAY_OPERATE) != 0, "may_configure",
-			      (r->login & LOGIN_MAY_CONFIGURE) != 0, "seconds", LOGIN_S, "pages",
-			      list_node_ui_urls(r));
+	r->result = json_pack(
+		"{s:s, s:s, s:b, s:b, s:I, s:o}", "token", token, "user",
+		auth_format_user_name(r, user), "may_operate", (r->login & LOGIN_MAY_OPERATE) != 0,
+		"may_configure", (r->login & LOGIN_MAY_CONFIGURE) != 0, "seconds",
+		(json_int_t)(until_s > now_s ? until_s - now_s : 0), "pages", list_node_ui_urls(r));
 	explicit_bzero(token, sizeof token);
 }
 

@@ -80,6 +80,8 @@ static const struct {
 	{"TokenCreate", .handle = handle_token_create},
 	{"TokenRevoke", .handle = handle_token_revoke},
 	{"TokenList", .handle = handle_token_list},
+	{"SessionEnd", .handle = handle_session_end},
+	{"SessionList", .handle = handle_session_list},
 	/* Client requests that the manager validates before holdfastd executes them. */
 	{"idle", .handle = handle_idle_check},
 	{"site-key", .handle = handle_site_check_key},
@@ -92,6 +94,7 @@ static const struct {
 	{"round", .handle = handle_periodic_cycle},
 	{"history", .handle = handle_history_update},
 	{"reach", .handle = handle_peer_check},
+	{"sessions", .handle = handle_session_exchange},
 	{"volume-keep", .handle = handle_snapshot_received_data},
 	{"volume-back", .edit = volume_edit_snapshot_restored},
 	{"site-seal", .edit = site_edit_replace_secret},

@@ -60,5 +60,6 @@ json_t *handle_peer_check(struct request_context *req)
 	for (uint8_t n = 0; n < req->config->n_nodes; n++)
 		if (n != req->self && config_runs_daemon(req->config, n))
 			check_and_report_peer(req, n);
-	return NULL;
+	/* This catches up on the logouts that a blocked connection has held back. */
+	return handle_session_exchange(req);
 }

@@ -254,6 +254,9 @@ json_t *drills_update(const struct request_context *req);
 /* agent/manager/restart.c */
 manager_handler_fn handle_group_restart, handle_resource_restart;
 
+/* agent/manager/sessions.c */
+manager_handler_fn handle_session_end, handle_session_list, handle_session_exchange;
+
 /* agent/manager/peer_check.c */
 manager_handler_fn handle_peer_check;
 

@@ -5,7 +5,7 @@ import {dialog, commandProgress} from './dialog.js';
 import {draw, h} from './dom.js';
 import {events} from './events.js';
 import * as net from './net.js';
-import {forgetQueries, jobView, planDialog} from './operations.js';
+import {jobView, planDialog} from './operations.js';
 import {databases, groups, monitors, siteTable, volumes} from './parts.js';
 import {failovers, invalidateFailovers, timeline} from './failovers.js';
 import {protectForm, serviceList, servicePage} from './services.js';
@@ -93,6 +93,8 @@ export function redraw() {
 	due = true;
 	setTimeout(() => {
 		due = false;
+		if (!net.login)
+			return;
 		try {
 			paint();
 		} catch (error) {
@@ -135,10 +137,19 @@ function onNodeLost(node, why) {
 
 // ---- login ----
 
-function showLogin(why) {
-	net.logOut();
-	forgetQueries();
+const REASON = 'holdfast-reason';
+
+// Loads the page again, so that the next user of the tab finds no dialog, entry or stream of this one.
+function restart(why) {
+	net.forgetLogin();
+	sessionStorage.setItem(REASON, why);
 	draw(page);
+	form.reset();
+	history.replaceState(null, '', location.pathname);
+	location.reload();
+}
+
+function showLogin(why) {
 	entry.hidden = false;
 	form.querySelector('#login-why').textContent = why;
 	form.elements[why ? 'password' : 'user'].focus();
@@ -146,13 +157,14 @@ function showLogin(why) {
 
 async function followStatus() {
 	entry.hidden = true;
-	Object.assign(state, {status: null, events: [], history: null, lost: '', before: ''});
+	net.restrictConnections();
 	redraw();
 	try {
 		await net.follow(onUpdate, onNodeLost);
-		showLogin('');
 	} catch (error) {
-		showLogin(error.status === 401 ? 'Your session has expired. Log in again.' : error.message);
+		const why = error.status === 401 ? 'Your session has ended. Log in again.' : error.message;
+		net.logOut(); // the token would be valid again if the account is unlocked
+		restart(why);
 	}
 }
 
@@ -173,9 +185,10 @@ form.onsubmit = async event => {
 	button.textContent = 'Log in';
 };
 
-export function logOut() {
-	showLogin('');
-	location.hash = '';
+export async function logOut() {
+	const confirmed = net.logOut();
+	draw(page, h('main', null, h('p', {class: 'faint', role: 'status'}, 'Logging out \u2026')));
+	restart(await confirmed ? '' : 'This tab has forgotten your session, but no node has confirmed the logout. The session ends within 12 hours, or when you change your password.');
 }
 
 addEventListener('hashchange', () => {
@@ -190,4 +203,5 @@ setInterval(redraw, 30000); // refreshes relative times such as "5 min ago"
 if (net.login)
 	followStatus();
 else
-	showLogin('');
+	showLogin(sessionStorage.getItem(REASON) ?? '');
+sessionStorage.removeItem(REASON);

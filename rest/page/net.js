@@ -4,7 +4,8 @@
 export const SILENT_MS = 3500; // an API server sends a message every one or two seconds
 const PAUSE_MS = 700;
 const HIDDEN_MS = 10000;
-const RENEW_MS = 3600 * 1000;
+const REFRESH_MS = 3600 * 1000;
+const LOGOUT_MS = 12000;
 const STORE = 'holdfast';
 const API = '/api/v1/';
 
@@ -34,7 +35,15 @@ function storeLogin(reply) {
 		sessionStorage.removeItem(STORE);
 }
 
-export const logOut = () => storeLogin(null);
+export const forgetLogin = () => storeLogin(null);
+
+// Lets the page connect only to the nodes. The server's header cannot name them, because any client
+// can read that header.
+export function restrictConnections() {
+	const urls = (login.pages ?? []).map(p => p.url.replace(/\[.*\]/, '*')); // CSP has no IPv6 addresses
+	document.head.append(Object.assign(document.createElement('meta'),
+		{httpEquiv: 'Content-Security-Policy', content: `connect-src 'self' ${urls.join(' ')}`}));
+}
 
 function request(url, path, authorization, more) {
 	return fetch(url + API + path, {credentials: 'omit', cache: 'no-store', ...more,
@@ -70,12 +79,12 @@ export async function getFile(path) {
 	return reply.ok ? reply.blob() : readReply(reply);
 }
 
-// Renew the token, so that an open tab stays logged in.
+// The permissions of the user may change during the session.
 setInterval(async () => {
 	const from = currentUrl, reply = login && await get('login').catch(() => null);
 	if (reply && login)
 		storeLogin({...reply, from});
-}, RENEW_MS);
+}, REFRESH_MS);
 
 // A browser allows six connections per server, which six tabs would exhaust. Hidden tabs therefore
 // poll occasionally instead of keeping a stream open.
@@ -129,9 +138,18 @@ function candidates() {
 	return [...new Set([currentUrl, location.origin, ...(login.pages ?? []).map(p => p.url)])];
 }
 
-// Only a rejection by the node that issued the token ends the login. Another node may reject the
-// token because it has a different cluster key.
-const isLoginRejected = (error, url) => error instanceof Refused && [401, 403].includes(error.status) && url === login?.from;
+// Ends the session on every node that answers. Returns whether a node has confirmed that, and will
+// tell the others.
+export function logOut() {
+	const authorization = bearer(), urls = candidates();
+	forgetLogin();
+	return Promise.any(urls.map(async url => readReply(await request(url, 'logout', authorization,
+		{method: 'POST', keepalive: true, signal: AbortSignal.timeout(LOGOUT_MS)})))).then(() => true, () => false);
+}
+
+// Only a rejection by a node that has accepted the token ends the login. Another node may reject
+// the token because it has a different cluster key.
+const isLoginRejected = (error, url) => error instanceof Refused && [401, 403].includes(error.status) && (url === login?.from || names.has(url));
 
 // Follows the status until the login becomes invalid, and then throws that error. Calls lost(node,
 // why) for each node that fails to deliver a status.

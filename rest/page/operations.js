@@ -27,8 +27,6 @@ export function query(path, version) {
 	return entry;
 }
 
-export const forgetQueries = () => queries.clear();
-
 export const servicePath = (name, verb) => `services/${encodeURIComponent(name)}/${verb}`;
 export const serviceLink = name => `#service/${encodeURIComponent(name)}`;
 

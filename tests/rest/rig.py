@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Fixture of the REST tests: the cluster of the CLUSTERPRO guide's examples, its users and API
-servers, and a client that validates every reply.
+"""Fixture of the REST tests: the README's cluster, that of the CLUSTERPRO guide's examples, their
+users and API servers, and a client that validates every reply.
 
 Each node has its own /etc/passwd, shadow, group and PAM service in an overlay on /etc, so the users
 of this machine are not changed.
@@ -90,6 +90,10 @@ account required pam_unix.so
 """
 ASKED = """echo "$PAM_USER $PAM_RHOST" >>{dir}/asked.log
 while [ -e {dir}/hang-$PAM_USER ]; do sleep 0.05; done
+"""
+UNIT = """pid={dir}/pid-$(readlink /proc/self/ns/net)
+if [ $1 = start ]; then setsid sleep infinity >/dev/null 2>&1 & echo $! >"$pid"
+elif [ -e "$pid" ]; then kill "$(cat "$pid")"; rm "$pid"; fi
 """
 LIBC = ctypes.CDLL(None, use_errno=True)
 CLONE_NEWNET = 0x40000000
@@ -201,10 +205,13 @@ class ApiServerMixin:
 
 
 class RestCluster(ApiServerMixin, FlagFileCluster):
+    """Three full nodes with a group each, as in the CLUSTERPRO guide."""
+
     STEM, NET = 'server', 0
 
     def __init__(self, **kw):
-        super().__init__(groups, monitors, extra='stall_timeout = "1s"; flap_limit = 8;', **kw)
+        extra = 'stall_timeout = "1s"; flap_limit = 8;'
+        super().__init__(**{'groups': groups, 'monitors': monitors, 'extra': extra, **kw})
         self.gateways = []
         self.ports = itertools.count(PORT + 1)
 
@@ -237,6 +244,11 @@ class RestCluster(ApiServerMixin, FlagFileCluster):
 
     def change_password(self, node, user, old, new):
         self.change_file(node, 'shadow', f'{user}:{old}:', f'{user}:{new}:')
+
+    def set_root_password(self, node):
+        with open(f'{self.etc(node)}/shadow', encoding='utf-8') as f:
+            old = next(line for line in f if line.startswith('root:'))
+        self.change_file(node, 'shadow', old, f'root:{PASSWORD}:19000:0:99999:7:::\n')
 
     def rename_user(self, node, old, new):
         self.change_file(node, 'passwd', f'\n{old}:', f'\n{new}:')
@@ -276,7 +288,7 @@ class RestCluster(ApiServerMixin, FlagFileCluster):
         """Starts an API server on each node at the default port. The last one uses HTTPS."""
         self.main = {
             n: ApiServer(self, n, PORT, **({'scheme': 'https'} if n == 'server3' else {})).start()
-            for n in self.names
+            for n in self.daemons
         }
 
     def ran(self, script):
@@ -297,7 +309,7 @@ class RestCluster(ApiServerMixin, FlagFileCluster):
             if name.startswith('slow-'):
                 self.flag(name, False)
         self.settle()
-        for n, name in enumerate(self.names, 1):
+        for n, name in enumerate(self.names[: len(self.status('server1')['groups'])], 1):
             if self.current(name, f'failover{n}') != name:
                 self.do(name, 'group', 'move', f'failover{n}', name)
 
@@ -313,6 +325,46 @@ class RestCluster(ApiServerMixin, FlagFileCluster):
         data = self.main[at].get(path).data
         kind = next(k for k in data if k != 'result')
         return data[kind][0] if isinstance(data[kind], list) else data[kind]
+
+
+class UsualCluster(RestCluster):
+    """Two nodes and a witness without the cluster key, with what `setup` and `service add` write.
+    These nodes have no systemd, so a script takes the place of the unit.
+    """
+
+    def __init__(self):
+        super().__init__(
+            groups=self.service_group,
+            monitors=self.service_check,
+            witnesses=['server3'],
+            keyless=True,
+            detection=None,
+            extra='',
+        )
+        self.has_bpffs = True
+
+    @staticmethod
+    def service_group(c):
+        return f'''( {{ name = "failover1"; park_timeout = "1m"; resources = (
+  {{ type = "fip"; name = "fip1"; address = "10.0.0.101/24"; }},
+  {{ type = "exec"; name = "exec1"; depends = "fip1"; isolate_on_quorum_loss = true;
+    start = [ "{c.dir}/unit", "start" ]; stop = [ "{c.dir}/unit", "stop" ]; }} ); }} )'''
+
+    def make_net(self):
+        super().make_net()
+        self.script(f'{self.dir}/unit', UNIT.format(dir=self.dir))
+
+    @staticmethod
+    def service_check(_):
+        return (
+            '{ name = "check1"; type = "script"; target = "exec1"; '
+            'command = [ "/bin/true", "an argument" ]; }'
+        )
+
+    def settle(self):
+        for n in self.daemons:
+            self.wait_members(n, self.names)
+        self.wait_group('server1', 'failover1')
 
 
 class Reply:

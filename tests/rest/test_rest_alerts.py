@@ -133,6 +133,7 @@ def set_planned_grace(r, duration):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures('three_nodes')
 def test_alerts_fire_only_for_real_faults(r, promtool):
     """Planned work fires no alert until its grace period ends. An isolated node and the loss of
     quorum fire the matching alerts.

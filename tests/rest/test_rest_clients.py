@@ -27,6 +27,7 @@ CONNECTIONS, OVERFLOW_SLOTS = 64, 16
 GET = rig.request_head() + b'\r\n'
 
 
+@pytest.mark.usefixtures('three_nodes')
 def test_nec_client(r):
     """Acts like NEC's sample clients, which parse every reply as JSON and rely on result.code and
     result.message, ignoring the HTTP status.

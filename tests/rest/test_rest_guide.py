@@ -268,6 +268,7 @@ def curl(r, line):
     )
 
 
+@pytest.mark.usefixtures('three_nodes')
 def test_guide_reads(r):
     """Runs all examples that read information."""
     for line, wanted in READ:
@@ -303,6 +304,7 @@ def has_values(r, path, values):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures('three_nodes')
 def test_guide_operations(r):
     """Runs all examples of operations, and waits for each to take effect."""
     r.script(f'{r.dir}/scripts/script.bat', f'readlink /proc/self/ns/net >{r.dir}/script.bat-ran\n')
@@ -323,6 +325,7 @@ def test_guide_operations(r):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures('three_nodes')
 def test_stopped_cluster_reports_offline(r):
     """After a cluster stop, all objects are reported as Offline, because clients wait for that
     state.

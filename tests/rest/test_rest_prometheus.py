@@ -70,6 +70,7 @@ class Prometheus:
         }
 
 
+@pytest.mark.usefixtures('three_nodes')
 def test_prometheus_server(r, tmp_path):
     if not os.path.exists(PROGRAM):
         pytest.skip('prometheus is missing: packaging/install-deps tools')

@@ -283,7 +283,7 @@ def test_event_stream_resumes_without_gaps(r):
 
     def cause():
         for what in ('suspend', 'resume'):
-            expect(main.post(f'monitors/spare3/{what}', target='server1'), 200)
+            expect(main.post(f'monitors/check1/{what}', target='server1'), 200)
         return r.events('server1')[-1]['number']
 
     s, response = stream()
@@ -328,6 +328,7 @@ def test_event_stream_resumes_without_gaps(r):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures('three_nodes')
 def test_stopped_node_still_serves_api(r):
     """The API server of a stopped node still reports on the whole cluster and accepts commands for
     the cluster.
@@ -358,6 +359,7 @@ def test_stopped_node_still_serves_api(r):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures('three_nodes')
 def test_isolated_node_serves_health_checks(r):
     """On an isolated node, health checks and metrics do not wait while the API server searches for
     the other nodes.
@@ -379,6 +381,7 @@ def test_isolated_node_serves_health_checks(r):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures('three_nodes')
 def test_agent_lost(r):
     """If the daemon dies, its API server returns 500 and is unhealthy until the daemon is back.
 

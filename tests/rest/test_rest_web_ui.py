@@ -33,6 +33,14 @@ HOSTILE = (
 )
 
 
+def require_browser():
+    modules = [
+        f'/usr/local/lib/holdfast-test/node_modules/{name}-core' for name in ('playwright', 'axe')
+    ]
+    if not shutil.which('chromium') or not all(map(os.path.exists, modules)):
+        pytest.skip('chromium, playwright-core or axe-core is missing: packaging/install-deps page')
+
+
 class Browser:
     def __init__(self):
         self.process = subprocess.Popen(
@@ -117,6 +125,9 @@ class Browser:
     def log_in(self, gateway, user, password='password'):
         scheme = 'https' if gateway.tls else 'http'
         self.do(f'await page.goto("{scheme}://{gateway.address}:{gateway.port}/")')
+        self.submit_login(user, password)
+
+    def submit_login(self, user, password='password'):
         self.do(
             f'await page.fill("[name=user]", "{user}"); await page.fill("[name=password]", '
             f'"{password}"); await page.press("[name=password]", "Enter")'
@@ -504,7 +515,7 @@ def check_hostile_input(r, b):
         check(
             "script-src 'self';" in policy
             and "frame-ancestors 'none'" in policy
-            and '10.0.0.1' in policy,
+            and '10.0.0.1' not in str(head),
             policy,
         )
         evil = {'Origin': 'http://evil.example'}
@@ -602,13 +613,10 @@ def measure_open_pages_cost(r):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures('three_nodes')
 def test_web_ui(r):
     """Runs all checks of the web UI. They share one browser, because it starts slowly."""
-    modules = [
-        f'/usr/local/lib/holdfast-test/node_modules/{name}-core' for name in ('playwright', 'axe')
-    ]
-    if not shutil.which('chromium') or not all(map(os.path.exists, modules)):
-        pytest.skip('chromium, playwright-core or axe-core is missing: packaging/install-deps page')
+    require_browser()
     r.tidy()
     with Browser() as b:
         check_login_and_move(r, b)

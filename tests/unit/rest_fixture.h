@@ -177,7 +177,13 @@ static void site_promote(struct varlink_call *call, json_t *parameters, void *us
 		METHOD(name), VARLINK_ACCESS_NONE, reply_with_volumes \
 	}
 
+static void list_no_logouts(struct varlink_call *call, json_t *, void *)
+{
+	varlink_reply(call, json_pack("{s:{s:i, s:[]}}", "ended", "all_until_s", 0, "sessions"));
+}
+
 static const struct varlink_method methods[] = {
+	{METHOD("SessionList"), VARLINK_ACCESS_NONE, list_no_logouts},
 	{METHOD("GetStatus"), VARLINK_ACCESS_NONE, get_status},
 	{METHOD("GetEvents"), VARLINK_ACCESS_NONE, get_events},
 	{METHOD("Explain"), VARLINK_ACCESS_NONE, handle_explain},

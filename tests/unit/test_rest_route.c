@@ -220,6 +220,9 @@ static enum endpoint check_openapi_operation(const char *pattern, const char *me
 		if ((route_resolve_request(&request, &route, &f) >= 0) !=
 		    (request.version >= minor))
 			fail_msg("%s %s in 1.%u", method, pattern, request.version);
+	/* A logout checks its token itself, and needs no permission. */
+	if (route.endpoint == ENDPOINT_LOGOUT)
+		return route.endpoint;
 	assert_int_equal(route.right == PERMISSION_NONE, open);
 	if (strcmp(method, "get") != 0)
 		assert_true(route.right >= PERMISSION_OPERATE);

@@ -28,11 +28,11 @@ TEST(token_round_trip_and_expiry)
 	assert_int_equal(token_encrypt(key, login, strlen(login), 1000, again), 0);
 	assert_string_not_equal(token, again);
 	assert_null(strstr(token, "alice"));
-	assert_int_equal(token_decrypt(key, token, 999, &text), 0);
+	assert_int_equal(token_decrypt(key, token, 999, &text, &(struct session){}), 0);
 	assert_int_equal(text.size, strlen(login));
 	assert_memory_equal(text.data, login, text.size);
 	gnutls_free(text.data);
-	assert_int_equal(token_decrypt(key, token, 1000, &text), -ETIMEDOUT);
+	assert_int_equal(token_decrypt(key, token, 1000, &text, &(struct session){}), -ETIMEDOUT);
 }
 
 TEST(forged_tokens_are_rejected)
@@ -42,19 +42,19 @@ TEST(forged_tokens_are_rejected)
 	gnutls_datum_t text;
 
 	assert_int_equal(token_encrypt(key, login, strlen(login), 1000, token), 0);
-	assert_int_equal(token_decrypt(other, token, 1, &text), -EBADMSG);
+	assert_int_equal(token_decrypt(other, token, 1, &text, &(struct session){}), -EBADMSG);
 	for (size_t i = 0; token[i]; i++) {
 		char original = token[i];
 
 		token[i] = original == 'A' ? 'B' : 'A';
-		assert_true(token_decrypt(key, token, 1, &text) < 0);
+		assert_true(token_decrypt(key, token, 1, &text, &(struct session){}) < 0);
 		token[i] = original;
 	}
-	assert_int_equal(token_decrypt(key, "", 1, &text), -EBADMSG);
-	assert_int_equal(token_decrypt(key, "AAAA", 1, &text), -EBADMSG);
+	assert_int_equal(token_decrypt(key, "", 1, &text, &(struct session){}), -EBADMSG);
+	assert_int_equal(token_decrypt(key, "AAAA", 1, &text, &(struct session){}), -EBADMSG);
 	memset(longest, 'x', sizeof longest);
 	assert_int_equal(token_encrypt(key, longest, sizeof longest, 1000, token), 0);
-	assert_int_equal(token_decrypt(key, token, 1, &text), 0);
+	assert_int_equal(token_decrypt(key, token, 1, &text, &(struct session){}), 0);
 	assert_int_equal(text.size, sizeof longest);
 	gnutls_free(text.data);
 }

@@ -241,6 +241,8 @@ static const struct varlink_method methods[] = {
 	{METHOD("TokenCreate"), VARLINK_ACCESS_ADMIN, forward_job_request},
 	{METHOD("TokenRevoke"), VARLINK_ACCESS_ADMIN, forward_job_request},
 	{METHOD("TokenList"), VARLINK_ACCESS_VIEW, forward_short_query},
+	{METHOD("SessionEnd"), VARLINK_ACCESS_OPERATE, forward_long_query},
+	{METHOD("SessionList"), VARLINK_ACCESS_VIEW, forward_short_query},
 	{METHOD("DatabaseStep"), VARLINK_ACCESS_ADMIN, method_database_step},
 	{METHOD("UnitStep"), VARLINK_ACCESS_ADMIN, method_unit_step},
 	{METHOD("MonitorTry"), VARLINK_ACCESS_ADMIN, method_monitor_try},
@@ -405,6 +407,27 @@ static void start_peer_check_if_due(struct api *api, ha_time now)
 		&(struct manager_request){.method = "reach", .queue = QUEUE_PEER_CHECK}, NULL);
 }
 
+/* A node that was down or cut off must learn of the logouts that it has missed. */
+static void start_session_exchange_if_due(struct api *api, ha_time now)
+{
+	node_mask peers = 0;
+
+	for (uint8_t n = 0; n < api->ctx->config->n_nodes; n++) {
+		struct core_peer_info info;
+
+		core_get_peer_info(api->ctx->core, n, now, &info);
+		if (info.state == PEER_MEMBER || info.paths)
+			peers |= node_bit(n);
+	}
+	api->session_peers &= peers;
+	if (peers == api->session_peers || manager_queue_is_busy(api->manager, QUEUE_PEER_CHECK))
+		return;
+	api->session_peers = peers;
+	manager_submit_request(
+		api->manager, NULL,
+		&(struct manager_request){.method = "sessions", .queue = QUEUE_PEER_CHECK}, NULL);
+}
+
 static void start_history_update_if_due(struct api *api, ha_time now)
 {
 	uint64_t count = api->shm->seqlock.event_count;
@@ -427,6 +450,7 @@ void api_run_pending_work(struct api *api, ha_time now)
 	pair_update_all(api, now);
 	site_role_run_timers(api, now);
 	start_manager_cycle_if_due(api, now);
+	start_session_exchange_if_due(api, now);
 	start_peer_check_if_due(api, now);
 	start_history_update_if_due(api, now);
 	manager_dispatch(api->manager, now);

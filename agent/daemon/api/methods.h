@@ -94,6 +94,7 @@ struct api {
 	struct volume_condition deleted[VOLUMES_MAX], create_failed[VOLUMES_MAX];
 	/* for each node, the time since which it has been missing from the quorum disk, or zero */
 	ha_time off_disk_since[NODES_MAX];
+	node_mask session_peers;    /* the nodes with which the logouts have been exchanged */
 	ha_time cycle_at;	    /* start of the manager's last poll cycle */
 	uint64_t cycle_event_count; /* the snapshot's event count at `cycle_at` */
 	bool healthy;		    /* the last poll cycle found the cluster healthy */
