@@ -236,6 +236,7 @@ static const struct cli_option service_add_options[] = {
 	{"snapshots", 0, NULL, "with --replicate: use a thin pool, which allows snapshots"},
 	{"local-data", 0, "=DIRS",
 	 "accept that each node keeps its own data, or these directories"},
+	{"accept-data-loss", 0, NULL, "accept that a takeover can lose acknowledged writes"},
 	{"check", 0, "CHECK", "health check: a URL, a protocol such as smtp:587, or none"},
 	{"isolate", 0, NULL, "have the kernel cut the service off when its node loses quorum"},
 	{"no-isolate", 0, NULL, "protect the service by the watchdog or fencing alone"},
@@ -359,6 +360,7 @@ static const struct cli_option apply_options[] = {
 	 "remove resources even if they may still be running: those that failed to stop, and the "
 	 "units and floating IPs of a group in maintenance mode"},
 	{"dry-run", 0, NULL, "check the file on all nodes and show what would change"},
+	{"force", 0, NULL, "discard a change that this node has missed, and revoke all API tokens"},
 	{"offline", 0, NULL, "install the file on this node only, while holdfastd is stopped"},
 	{"config", 0, "PATH", "the file to replace (with --offline)"},
 	{0},

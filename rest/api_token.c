@@ -27,6 +27,22 @@ bool api_token_is_in_header(const char *header)
 	return strncmp(skip_scheme(header), API_TOKEN_PREFIX, strlen(API_TOKEN_PREFIX)) == 0;
 }
 
+/* The change that a node has missed may have been a revocation (C2). */
+static bool has_current_tokens(struct gateway *g, struct operate_call call, struct failure *f)
+{
+	json_auto_t *state = NULL;
+
+	call.method = "ConfigState";
+	state = rest_query_agent_throttled(g, &call, f);
+	if (!field_get_bool(state, "outdated"))
+		return state != NULL;
+	json_decref(TAKE_PTR(g->tokens.list));
+	(void)failure_set(f, FAILURE_REFUSED,
+			  "this node has missed a change of the configuration, and accepts no API "
+			  "token until a node that has the change is back");
+	return false;
+}
+
 /*
  * Fetches the list only after a change of the configuration, so that wrong tokens cost the daemon
  * nothing. A node outside the cluster may have missed a revocation, and so prefers a member's list.
@@ -43,8 +59,12 @@ static bool refresh_tokens(struct gateway *g, struct failure *f)
 		return false;
 	(void)snprintf(fresh.config_hash, sizeof fresh.config_hash, "%s",
 		       field_get_string(status, "config_hash"));
-	if (g->tokens.list && strcmp(g->tokens.config_hash, fresh.config_hash) == 0)
+	fresh.config_generation = field_get_int(status, "config_generation");
+	if (g->tokens.list && strcmp(g->tokens.config_hash, fresh.config_hash) == 0 &&
+	    g->tokens.config_generation == fresh.config_generation)
 		return true;
+	if (!has_current_tokens(g, call, f))
+		return false;
 	fresh.list = rest_query_agent_throttled(g, &call, f);
 	if (!fresh.list)
 		return false;
@@ -89,8 +109,12 @@ void api_token_authenticate(struct request *r, const char *header)
 	/* While the daemon is down, the metrics say just that, so the last list is good enough. */
 	if (!refresh_tokens(g, &failure) && !(g->tokens.list && r->routed && !r->compat_api &&
 					      r->route.endpoint == ENDPOINT_METRICS)) {
-		(void)failure_set(&r->failure, failure.kind ?: FAILURE_PROCESSING,
-				  "this node cannot check tokens while holdfastd does not answer");
+		if (failure.kind == FAILURE_REFUSED)
+			r->failure = failure;
+		else
+			(void)failure_set(
+				&r->failure, failure.kind ?: FAILURE_PROCESSING,
+				"this node cannot check tokens while holdfastd does not answer");
 		return;
 	}
 	token = find_token(g->tokens.list, skip_scheme(header));

@@ -308,6 +308,7 @@ char *auth_format_user_name(const struct request *r, char user[AUTH_USER_SIZE]);
 struct api_token_cache {
 	json_t *list;
 	char config_hash[32];
+	json_int_t config_generation;
 };
 
 /* `header` is the value of the Authorization header, or NULL. */

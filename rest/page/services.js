@@ -156,7 +156,7 @@ function standbys({name, unit}, state) {
 					: h('ul', {class: 'rows'}, [...reply.output, ...findings.map(f => `${f.node}: ${f.text}${f.newer ? ' (newer there)' : ''}${f.accepted ? ' (accepted)' : ''}`)]
 						.map((text, i) => h('li', {key: i}, text)))),
 		h('div', {class: 'buttons'}, h('button', {key: 'compare', onclick: () => compare(name)}, 'Compare'),
-			findings.some(f => f.path) && [copyFrom(owner, {}), [...new Set(findings.filter(f => f.newer).map(f => f.node))].map(node => copyFrom(node, {from: node}))]),
+			findings.some(f => f.path) && [copyFrom(owner, {from: owner}), [...new Set(findings.filter(f => f.newer).map(f => f.node))].map(node => copyFrom(node, {from: node}))]),
 		equivalent(reply?.command));
 }
 

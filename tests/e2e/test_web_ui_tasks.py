@@ -158,7 +158,7 @@ def copy_file_to_standby(c, b, owner):
     b.see('[aria-label=Standbys] li', 'new.conf')
     b.look_at('service')
     b.click(f'Copy from {owner}')
-    b.confirm('Copy', 'holdfast service sync nginx')
+    b.confirm('Copy', f'holdfast service sync nginx --from={owner}')
     c.run(standby, 'test -e /etc/nginx/conf.d/new.conf')
 
 
