@@ -22,6 +22,12 @@
 #define CONFIG_WARNING_MANUAL_EDITS	"has manual edits on this node that were never applied"
 #define CONFIG_WARNING_UNUSABLE_ADDRESS "this node cannot use the new address"
 
+/* The format takes the name of the node. */
+#define CONFIG_ERROR_MISSED_CHANGE                                                                \
+	"nothing was changed, because %s has missed a change of the configuration. Start a node " \
+	"that has it. If all of them are lost, discard that change, which revokes all API "       \
+	"tokens: holdfast config apply --force /etc/holdfast/holdfast.conf"
+
 /* The daemon of one participating node. */
 struct txn_participant {
 	char name[64];
@@ -62,14 +68,16 @@ struct transaction {
 	 * configuration with this hash. If NULL, `text` is a complete file.
 	 */
 	const char *base;
-	bool leave_running;		   /* Removed resources do not have to be stopped. */
-	bool replaces_node;		   /* An absent node may get a new name or address (J10). */
+	bool leave_running;	 /* Removed resources do not have to be stopped. */
+	bool replaces_node;	 /* An absent node may get a new name or address (J10). */
+	bool may_discard_missed; /* `text` may replace a change that no reachable node has (C2). */
 	volatile sig_atomic_t interrupted; /* May be set by a signal handler. */
 
 	/* Set by config_txn_prepare(). */
 	size_t n;
 	struct txn_participant nodes[CONFIG_TXN_NODES_MAX];
 	char id[17], hash[17];
+	bool discards_missed; /* The commit discards a missed change, and revokes all API tokens. */
 	/* Array of {server, line, warning, text}, without duplicates across nodes. */
 	json_t *problems;
 	json_t *affected; /* Groups whose resources change. */
@@ -93,7 +101,8 @@ struct transaction {
 
 /*
  * Makes every reachable node validate and store the new configuration. The nodes then reject other
- * configuration changes until config_txn_cleanup().
+ * configuration changes until config_txn_cleanup(). Fails if the first node has missed a change,
+ * which any text that was derived from its configuration would undo.
  */
 _must_check_ int config_txn_prepare(struct transaction *t);
 /*

@@ -17,6 +17,12 @@ _must_check_ int config_load_validated_text(const char *text, struct config **re
 					    struct config_report *report);
 
 /*
+ * Returns `text` with the managed part of `config`, less its API tokens. The caller frees the
+ * result; NULL if out of memory.
+ */
+char *config_text_without_tokens(const char *text, const struct config *config);
+
+/*
  * Serializes a report for holdfastd: one line "w LINE TEXT" per warning and "e LINE TEXT" per
  * error. "/QUOTATION" may follow LINE. The caller frees the result; NULL if out of memory.
  */

@@ -296,6 +296,7 @@ static void drop_old_warnings(const struct cli *cli, struct apply_job *job)
 	old = (struct transaction){.socket = cli->socket,
 				   .host = cli->host,
 				   .text = job->edit->base,
+				   .may_discard_missed = true,
 				   .status = call_get_status(&quiet)};
 	if (config_txn_check(&old) < 0)
 		(void)json_array_clear(old.problems);
@@ -311,15 +312,6 @@ static void drop_old_warnings(const struct cli *cli, struct apply_job *job)
 	config_txn_cleanup(&old);
 }
 
-/* A node that was away during a change can fetch it only from a node that has it (C2). */
-static bool has_missed_a_change(const struct transaction *t)
-{
-	for (const struct txn_participant *node = t->nodes; node < t->nodes + t->n; node++)
-		if (node->self)
-			return field_get_bool(node->state, "outdated");
-	return false;
-}
-
 /* Returns CLI_OK unless the edit must not be applied. */
 static enum cli_exit check_edit(struct cli *cli, const struct apply_job *job)
 {
@@ -327,12 +319,6 @@ static enum cli_exit check_edit(struct cli *cli, const struct apply_job *job)
 		return cli_report_error(cli, CLI_FAILED, "Conflict",
 					"nothing was changed, because another command has changed "
 					"the configuration meanwhile. Repeat this command");
-	if (has_missed_a_change(&job->t) && !job->edit->force)
-		return cli_report_error(
-			cli, CLI_FAILED, "Conflict",
-			"nothing was changed, because that would discard the missed "
-			"change. Wait until a node that has it is back, or add "
-			"--force");
 	for (size_t i = 0; i < json_array_size(job->t.problems); i++)
 		if (!job->edit->force && !job->edit->is_confirmed &&
 		    strstr(field_get_string(json_array_get(job->t.problems, i), "text"),
@@ -388,9 +374,9 @@ static enum cli_exit run_apply_transaction(struct cli *cli, struct apply_job *jo
 	print_validation_problems(cli, t, job->file);
 	if (r < 0)
 		return report_apply_failure(cli, t, r, job->file);
-	if (has_missed_a_change(t))
-		fputs("warning: this node has missed a change of the configuration. A new one "
-		      "replaces that change on all nodes.\n",
+	if (t->discards_missed)
+		fputs("warning: this discards the change that this node has missed, on all nodes. "
+		      "All API tokens are revoked, because that change may have revoked one.\n",
 		      cli->err);
 	code = job->edit ? check_edit(cli, job) : CLI_OK;
 	if (code != CLI_OK)
@@ -441,7 +427,9 @@ enum cli_exit config_apply_edit(struct cli *cli, const struct cli_args *args,
 	static struct apply_job job;
 	enum cli_exit code;
 
-	job = (struct apply_job){.t = {.text = edit->text, .status = call_get_status(cli)},
+	job = (struct apply_job){.t = {.text = edit->text,
+				       .status = call_get_status(cli),
+				       .may_discard_missed = edit->force},
 				 .args = args,
 				 .file = "holdfast.conf",
 				 .edit = edit};
@@ -473,7 +461,8 @@ enum cli_exit cli_config_apply(struct cli *cli, const struct cli_args *args)
 	if (cli_has_option(args, "config"))
 		cli_usage_error(cli, "--config requires --offline");
 	job = (struct apply_job){.t = {.text = read_config_file(cli, args->arg[0]),
-				       .leave_running = cli_has_option(args, "leave-running")},
+				       .leave_running = cli_has_option(args, "leave-running"),
+				       .may_discard_missed = cli_has_option(args, "force")},
 				 .args = args,
 				 .file = args->arg[0]};
 	call_redirect_to_member(cli, cli->err);

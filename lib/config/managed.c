@@ -5,6 +5,7 @@
  * change this part through commands such as `holdfast volume create`.
  */
 #include "lib/config/read.h"
+#include "include/config_values.h"
 #include "lib/util/conftext.h"
 
 #include <string.h>
@@ -34,6 +35,19 @@ char *config_print_managed(const struct config *config)
 		.config = config, .managed_only = true, .omit_defaults = true};
 
 	return config_print_with_options(&printer, CONFIG_FILE, config);
+}
+
+char *config_text_without_tokens(const char *text, const struct config *config)
+{
+	_cleanup_free_ struct config *copy = malloc(sizeof *copy);
+	_cleanup_free_ char *managed = NULL;
+
+	if (!copy)
+		return NULL;
+	memcpy(copy, config, sizeof *copy); /* Strings and lists belong to the original. */
+	copy->n_tokens = 0;
+	managed = config_print_managed(copy);
+	return managed ? config_replace_managed_part(text, managed) : NULL;
 }
 
 char *config_print_file(const struct config *config)

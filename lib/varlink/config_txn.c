@@ -307,10 +307,11 @@ static void prepare_node(const struct transaction *t, struct txn_participant *no
 	if (node->reserved)
 		node->result = send_config_text(t, node);
 	if (node->reserved && node->result >= 0)
-		node->result =
-			call_participant(node, "ConfigPrepare",
-					 json_pack("{s:s, s:s*}", "id", t->id, "base", t->base),
-					 PREPARE_TIMEOUT_US, &node->prepared);
+		node->result = call_participant(node, "ConfigPrepare",
+						json_pack("{s:s, s:s*, s:o*}", "id", t->id, "base",
+							  t->base, "discard_missed",
+							  t->discards_missed ? json_true() : NULL),
+						PREPARE_TIMEOUT_US, &node->prepared);
 }
 
 static void check_on_node(const struct transaction *t, struct txn_participant *node)
@@ -471,7 +472,35 @@ static int reserve_first_node(struct transaction *t)
 	return set_txn_error(t, -EBUSY, "NotPrepared", "%s: %s", first->name, first->error);
 }
 
-static void begin_transaction(struct transaction *t)
+/*
+ * A node that was away during a change can fetch it only from a node that has it. Until then, a new
+ * configuration from that node would undo the change on all nodes (C2).
+ */
+static int check_missed_change(struct transaction *t)
+{
+	const struct txn_participant *behind = NULL, *current = NULL;
+
+	for (const struct txn_participant *node = t->nodes; node < t->nodes + t->n; node++)
+		if (node->client && !field_get_bool(node->state, "outdated"))
+			current = node;
+		else if (node->client && node->self)
+			behind = node;
+	if (!behind)
+		return 0;
+	if (current)
+		return set_txn_error(t, -EAGAIN, "Conflict",
+				     "nothing was changed, because %s has missed a change of the "
+				     "configuration, and has not fetched it yet. Repeat the "
+				     "command, or run it on %s",
+				     behind->name, current->name);
+	t->discards_missed = t->may_discard_missed;
+	t->permanent_error = !t->may_discard_missed;
+	return t->may_discard_missed ? 0
+				     : set_txn_error(t, -ESTALE, "Conflict",
+						     CONFIG_ERROR_MISSED_CHANGE, behind->name);
+}
+
+static int begin_transaction(struct transaction *t)
 {
 	t->problems = json_array();
 	t->affected = json_array();
@@ -479,13 +508,16 @@ static void begin_transaction(struct transaction *t)
 	t->fips = json_array();
 	t->restart = json_array();
 	connect_all_nodes(t);
+	return check_missed_change(t);
 }
 
 int config_txn_check(struct transaction *t)
 {
 	bool ok = true;
+	int r = begin_transaction(t);
 
-	begin_transaction(t);
+	if (r < 0)
+		return r;
 	for_each_node_parallel(t, check_on_node);
 	for (struct txn_participant *node = t->nodes; node < t->nodes + t->n; node++) {
 		if (is_permission_denied(node))
@@ -505,8 +537,7 @@ int config_txn_prepare(struct transaction *t)
 	if (getrandom(&random, sizeof random, 0) != sizeof random)
 		return set_txn_error(t, -EIO, "Error", "cannot generate random numbers");
 	(void)snprintf(t->id, sizeof t->id, "%016llx", random);
-	begin_transaction(t);
-	r = reserve_first_node(t);
+	r = begin_transaction(t) ?: reserve_first_node(t);
 	if (r < 0)
 		return r;
 	for_each_node_parallel(t, prepare_node);
@@ -527,7 +558,7 @@ bool config_txn_is_noop(const struct transaction *t)
 		if (node->client && !field_equals(node->state, "hash", t->hash))
 			return false;
 	}
-	return true;
+	return !t->discards_missed;
 }
 
 /* Queries every reachable node, and returns true if none of them runs the cluster service. */
@@ -738,6 +769,17 @@ static int wait_until_all_applied(struct transaction *t)
 			     missing->error, field_get_string(missing->state, "problem"));
 }
 
+/* A text that happens to equal the missed one was agreed long ago, and needs no commit. */
+static bool has_caught_up(struct transaction *t)
+{
+	for (struct txn_participant *node = t->nodes; node < t->nodes + t->n; node++)
+		if (node->self)
+			return fetch_config_state(node) >= 0 &&
+			       field_equals(node->state, "hash", t->hash) &&
+			       !field_get_bool(node->state, "outdated");
+	return false;
+}
+
 /*
  * Commits the configuration while the cluster is running, after stopping the affected groups. These
  * groups restart automatically, whether the commit succeeds or not (rule C7).
@@ -751,6 +793,8 @@ static int commit_to_running_cluster(struct transaction *t)
 	r = call_retrying_while_not_ready(
 		t, "ConfigCommit",
 		json_pack("{s:s, s:b}", "hash", t->hash, "leave_running", t->leave_running));
+	if (t->discards_missed && is_rejected_with(t, r, "not-ready") && has_caught_up(t))
+		r = 0;
 	/*
 	 * A commit may still take effect if its answer was lost, or if the quorum was lost while it
 	 * was pending.

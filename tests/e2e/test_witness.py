@@ -17,6 +17,7 @@ from lib import (
     BIN,
     SETTLE_TIME,
     Cluster,
+    Varlink,
     check_lost_requests,
     check_single_owner,
     sh,
@@ -96,21 +97,83 @@ def test_failover_and_remembered_command(use_cluster):
     check_stop_is_remembered(c)
 
 
+def list_tokens(c, node):
+    return [t['name'] for t in json.loads(c.cli(node, 'token', 'list', '--json').stdout)['tokens']]
+
+
+def wait_token_in_file(c, node, name, is_present):
+    path = Path(c.dir, node, 'conf')
+    c.wait('the file', lambda: (f'"{name}"' in path.read_text()) == is_present)
+
+
+def create_token(c, node, name):
+    c.cli(node, 'token', 'create', name, '--role', 'view', '--expires', '1d')
+    wait_token_in_file(c, node, name, True)
+
+
+def revoke_token(c, node, name):
+    c.cli(node, 'token', 'revoke', name)
+    wait_token_in_file(c, node, name, False)
+
+
 def test_missed_change_is_not_discarded(use_cluster):
     """The witness knows that there was a change, but does not have its text."""
     c = use_cluster(Pair().up()).wait_healthy()
 
     def change(node):
         assert 'that are reachable' in c.cli(node, 'set', 'web', 'comment=first', '--yes').stdout
-        c.wait('the file', lambda: 'first' in c.cli(node, 'config', 'show').stdout)
+        revoke_token(c, node, 'stolen')
 
+    create_token(c, 'n1', 'stolen')
     take_turns(c, 'n1', change)
-    refused = c.cli('n1', 'set', 'web', 'failback=auto', '--yes', check=False)
-    assert refused.returncode == 1 and 'missed a change' in refused.stderr
+    edited = Path(c.dir, 'edited')
+    edited.write_text(c.config_text('n1').replace('name = "web";', 'name = "web"; comment = "x";'))
+    for command in (
+        ['set', 'web', 'failback=auto', '--yes'],
+        ['token', 'create', 'other', '--role', 'view', '--expires', '1d'],
+        ['token', 'revoke', 'stolen'],
+        ['config', 'apply', edited, '--yes'],
+    ):
+        refused = c.cli('n1', *command, check=False)
+        assert refused.returncode == 1 and 'missed a change' in refused.stderr, command
+    with Varlink(c.socket('n1')) as client:  # like a client of the previous release
+        client.call('ConfigPut', id='old', offset=0, text=edited.read_text())
+        prepared = client.call('ConfigPrepare', id='old')['parameters']
+        refused = client.call('ConfigCommit', hash=prepared['hash'])
+        assert refused['parameters']['outcome'] == 'missed-change'
     c.boot('n2')
     c.wait('the change to reach n1', lambda: 'first' in c.cli('n1', 'config', 'show').stdout)
     c.wait_healthy()
+    assert list_tokens(c, 'n1') == []
     c.cli('n1', 'set', 'web', 'failback=auto', '--yes')
+
+
+@pytest.mark.parametrize(
+    'revokes, creates',
+    [
+        (True, True),
+        pytest.param(True, False, marks=pytest.mark.slow, id='result equals the missed text'),
+        pytest.param(False, True, marks=pytest.mark.slow, id='result equals the active text'),
+    ],
+)
+def test_discarding_a_missed_change_revives_no_token(use_cluster, revokes, creates):
+    c = use_cluster(Pair().up()).wait_healthy()
+
+    def change(node):
+        if revokes:
+            revoke_token(c, node, 'stolen')
+        if creates:
+            create_token(c, node, 'lost')
+
+    if revokes:
+        create_token(c, 'n1', 'stolen')
+    take_turns(c, 'n1', change)
+    c.cli('n1', 'config', 'apply', '--force', f'{c.dir}/n1/conf', '--yes')
+    create_token(c, 'n1', 'new')
+    c.boot('n2')
+    c.wait_healthy()
+    for node in HOSTS:
+        c.wait(f'the tokens of {node}', lambda: list_tokens(c, node) == ['new'])
 
 
 def impersonate(c, key):

@@ -13,6 +13,7 @@
 #include "agent/daemon/api/config_restart.h"
 #include "lib/startup/load_files.h"
 #include "agent/daemon/worker_client.h"
+#include "include/config_client.h"
 #include "include/config_key.h"
 #include "include/config_values.h"
 #include "include/config_tiebreakers.h"
@@ -66,7 +67,7 @@ static void clear_problem(struct config_txn *txn)
 static void free_pending_config(struct config_txn *txn)
 {
 	config_proposal_free(&txn->pending);
-	txn->installed_for_restart = txn->abandoned = false;
+	txn->installed_for_restart = txn->abandoned = txn->discards_missed = false;
 	txn->pending_until = HA_TIME_NEVER;
 	txn->state = CONFIG_TXN_NONE;
 	txn->on_saved = NULL;
@@ -132,6 +133,18 @@ static bool is_pending_config_agreed(const struct config_txn *txn)
 {
 	return txn->pending.config && txn->ctx->core &&
 	       config_proposal_is_agreed(txn->ctx, txn->pending.config);
+}
+
+/* Returns whether the cluster has agreed on a later configuration, whose text this node lacks. */
+static bool has_missed_change(const struct config_txn *txn)
+{
+	struct core_cluster_info cluster;
+
+	core_get_cluster_info(txn->ctx->core, clock_boottime(), &cluster);
+	return cluster.desired.config_hash &&
+	       cluster.desired.config_hash != txn->ctx->config->hash &&
+	       cluster.desired.config_generation > txn->generation_max &&
+	       !is_pending_config_agreed(txn);
 }
 
 static bool should_announce_pending(const struct config_txn *txn)
@@ -825,12 +838,15 @@ static void send_prepare_reply(void *userdata, bool ok, const char *found)
 /*
  * Returns the complete new configuration text, or NULL if out of memory. A manager job (`base` is
  * set) supplies only the section that Holdfast maintains, and an administrator supplies only the
- * rest. The other part is taken from the active configuration.
+ * rest. The other part is taken from the active configuration. A missed change may have revoked any
+ * token, so none survives when that change is discarded (C2).
  */
-static char *merge_upload_with_active(const struct api *api, const char *base)
+static char *merge_upload_with_active(const struct api *api, const char *base, bool discard_missed)
 {
 	const char *text = api->config_calls.upload.text;
 
+	if (discard_missed && api->ctx->config->n_tokens)
+		return config_text_without_tokens(text, api->ctx->config);
 	return base ? config_replace_managed_part(api->config_txn->text, text)
 		    : config_replace_managed_part(text, api->config_txn->text);
 }
@@ -888,6 +904,7 @@ static void on_upload_validated(void *userdata, bool ok, const char *problems, s
 		if (c->from_admin)
 			config_proposal_warn_of_edits(api->config_txn, &api->config_txn->pending,
 						      report);
+		api->config_txn->discards_missed = c->discards_missed;
 		c->preparing = call;
 		json_decref(c->prepared);
 		c->prepared =
@@ -899,10 +916,11 @@ static void on_upload_validated(void *userdata, bool ok, const char *problems, s
  * Sends the uploaded text to holdfast-work for validation. The daemon parses the text itself only
  * after the validation has passed. Returns 0 or -errno.
  */
-static int start_upload_validation(struct api *api, struct varlink_call *call, const char *base)
+static int start_upload_validation(struct api *api, struct varlink_call *call, const char *base,
+				   bool discard_missed)
 {
 	struct config_calls *c = &api->config_calls;
-	_cleanup_free_ char *text = merge_upload_with_active(api, base);
+	_cleanup_free_ char *text = merge_upload_with_active(api, base, discard_missed);
 	const struct worker_job job = {.queue = WORKER_QUEUE_DISK,
 				       .limit_us = CONFIG_CHECK_TIMEOUT_US,
 				       .args = {"check"},
@@ -918,6 +936,7 @@ static int start_upload_validation(struct api *api, struct varlink_call *call, c
 	c->unchecked = TAKE_PTR(text);
 	c->base_hash = api->ctx->config->hash;
 	c->from_admin = !base;
+	c->discards_missed = discard_missed;
 	return 0;
 }
 
@@ -927,18 +946,21 @@ void method_config_prepare(struct varlink_call *call, json_t *parameters, void *
 	struct config_calls *c = &api->config_calls;
 	const char *id = get_string_param(parameters, "id"),
 		   *base = get_string_param(parameters, "base");
+	bool discard_missed;
 	int r;
 
 	if (!id || !c->upload.text || strcmp(id, c->upload.id) != 0) {
 		varlink_reply_invalid_param(call, "id");
 		return;
 	}
+	if (!api_get_flag_param(call, parameters, "discard_missed", &discard_missed))
+		return;
 	if (is_base_config_outdated(api, base))
 		r = -ESTALE;
 	else if (c->unchecked || api->config_txn->state == CONFIG_TXN_SAVING)
 		r = -EBUSY;
 	else
-		r = start_upload_validation(api, call, base);
+		r = start_upload_validation(api, call, base, discard_missed && !base);
 	free_upload(&c->upload);
 	if (r < 0)
 		reject_prepare_call(call, r);
@@ -955,19 +977,16 @@ void method_config_state(struct varlink_call *call, json_t *, void *userdata)
 	const struct daemon_context *ctx = api->ctx;
 	struct core_cluster_info cluster;
 	struct core_peer_info self;
-	bool is_outdated;
 	char hash[17];
 
 	core_get_cluster_info(ctx->core, clock_boottime(), &cluster);
 	core_get_peer_info(ctx->core, ctx->self, clock_boottime(), &self);
-	is_outdated = cluster.desired.config_hash &&
-		      cluster.desired.config_hash != ctx->config->hash &&
-		      cluster.desired.config_generation > api->config_txn->generation_max;
 	(void)snprintf(hash, sizeof hash, "%016" PRIx64, ctx->config->hash);
 	api_reply_or_oom(call, json_pack("{s:s, s:I, s:o, s:b, s:b}", "hash", hash, "generation",
 					 (json_int_t)cluster.desired.config_generation, "problem",
 					 status_string_to_json(api->config_txn->problem), "stopped",
-					 self.phase == NODE_MODE_STOPPED, "outdated", is_outdated));
+					 self.phase == NODE_MODE_STOPPED, "outdated",
+					 has_missed_change(api->config_txn)));
 }
 
 void method_config_forget(struct varlink_call *call, json_t *, void *userdata)
@@ -1066,6 +1085,12 @@ void method_config_commit(struct varlink_call *call, json_t *parameters, void *u
 	    txn->pending.restart) {
 		api_reject_call(call, "not-ready",
 				"this node has not received and validated the new configuration");
+		return;
+	}
+	/* The node may have learnt of the change only since the client asked for its state. */
+	if (has_missed_change(txn) && !txn->discards_missed) {
+		api_reject_call(call, "missed-change", CONFIG_ERROR_MISSED_CHANGE,
+				api->ctx->config->nodes[api->ctx->self].name);
 		return;
 	}
 	if (!all_members_can_apply(api, call, leave_running) || !may_change_arbiter(api, call))

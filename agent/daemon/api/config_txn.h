@@ -67,6 +67,7 @@ struct config_txn {
 	struct config_proposal pending;
 	unsigned int n_saving; /* save jobs in progress */
 	bool abandoned;	       /* the client has disconnected, so no new commit may begin */
+	bool discards_missed;  /* The text may replace a change that this node has missed (C2). */
 	ha_time pending_until;
 	config_txn_done_fn on_saved;
 	void *on_saved_userdata;

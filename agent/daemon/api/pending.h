@@ -68,9 +68,10 @@ struct config_check {
 struct config_calls {
 	struct config_upload upload;
 	struct varlink_call *checking, *preparing, *installing;
-	char *unchecked;    /* the text that holdfast-work is validating; NULL: none */
-	uint64_t base_hash; /* hash of the configuration that `unchecked` is based on */
-	bool from_admin;    /* the text comes from an administrator, not from a manager job */
+	char *unchecked;      /* the text that holdfast-work is validating; NULL: none */
+	uint64_t base_hash;   /* hash of the configuration that `unchecked` is based on */
+	bool from_admin;      /* the text comes from an administrator, not from a manager job */
+	bool discards_missed; /* the parameter discard_missed that came with `unchecked` */
 	/* connection of the client that is applying a configuration; NULL: none */
 	const void *reserving_client;
 	char reserved_by[NAME_SIZE]; /* the node on which the reserving client runs */
