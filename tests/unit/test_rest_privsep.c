@@ -303,7 +303,7 @@ TEST(server_is_unprivileged_and_checks_logins, setup_long_timeouts, kill_parent)
 			    "-----BEGIN CERTIFICATE----- -----BEGIN EC PRIVATE KEY--");
 	assert_string_equal(send_command("login first " PASSWORD), "7");
 	assert_string_equal(send_command("login viewer " PASSWORD), "3");
-	assert_string_equal(send_command("login guest " PASSWORD), "1");
+	assert_string_equal(send_command("login guest " PASSWORD), "0");
 	assert_string_equal(send_command("login first wrong"), "0");
 	assert_string_equal(send_command("noise"), "");
 	/* None of the invalid requests was answered. */
@@ -480,7 +480,8 @@ static void expire_login(struct privsep *k, size_t i)
 
 TEST(hanging_pam_module_times_out, setup_long_timeouts, kill_parent)
 {
-	struct rest_config config = {.pam_service = (char *)(uintptr_t) "hang"};
+	struct rest_config config = {.pam_service = (char *)(uintptr_t) "hang",
+				     .read_groups = (char *[]){(char[]){"holdfast"}, NULL}};
 	struct settings settings = {.config = &config};
 	struct privsep k = {.options = &options, .settings = &settings};
 	struct gateway_process g = {.parent = &k, .state = GATEWAY_SERVING};
