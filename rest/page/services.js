@@ -186,7 +186,8 @@ const DATA_CHOICES = [
 function showPlan() {
 	const mine = wish, name = mine.unit.replace(/\.service$/, ''), choice = DATA_CHOICES.find(([id]) => id === mine.data);
 	propose({title: `Protect ${name}`, label: 'Protect', path: servicePath(name, 'add'), isChange: true,
-		body: {address: mine.address?.trim() || undefined, ...choice?.[2](mine), from: mine.data !== 'local' && mine.from || undefined, clone: mine.clone, check: mine.unchecked ? 'none' : undefined},
+		body: {address: mine.address?.trim() || undefined, ...choice?.[2](mine), from: mine.data !== 'local' && mine.from || undefined, clone: mine.clone, check: mine.unchecked ? 'none' : undefined,
+			accept_data_loss: mine.lossy || undefined},
 		onRefusal: ({error, output}) => {
 			if (error?.name !== 'LocalData')
 				return false;
@@ -206,7 +207,9 @@ function dataChoices({nodes}) {
 		DATA_CHOICES.map(([id, text]) => h('label', {key: id, class: 'consent'}, h('input', {type: 'radio', name: 'data', value: id, required: true, checked: wish.data === id, onchange: bind('data')}), ' ', text)),
 		detail && h('div', {class: 'fields'}, h('label', null, detail, h('input', {name: 'detail', value: wish.detail ?? '', required: wish.data !== 'replicate', oninput: bind('detail')})),
 			h('label', null, 'Node whose data are copied', h('select', {name: 'from', oninput: bind('from')}, h('option', {value: ''}, 'The node that runs it'),
-				nodes.filter(n => n.can_host).map(n => h('option', {key: n.name, value: n.name, selected: n.name === wish.from}, n.name))))));
+				nodes.filter(n => n.can_host).map(n => h('option', {key: n.name, value: n.name, selected: n.name === wish.from}, n.name))))),
+		detail && h('label', {class: 'consent'}, h('input', {type: 'checkbox', name: 'lossy', checked: Boolean(wish.lossy), onchange: bind('lossy', 'checked')}),
+			' Accept the loss of acknowledged writes that the plan names'));
 }
 
 function unitOptions(label, units, hosts) {
