@@ -8,6 +8,7 @@
 #include "disk/quorum/quorum.h"
 #include "disk/fs/bind.h"
 #include "disk/fs/grow.h"
+#include "disk/scsi/exposure.h"
 #include "disk/scsi/paths.h"
 #include "disk/scsi/queueing.h"
 
@@ -65,7 +66,10 @@ static const char usage[] =
 	"Used by holdfast(8), with JSON output, and by udev(7). Names: name, cluster, force.\n\n"
 	"       holdfast-disk audit device=DEVICE [NAME=VALUE...]\n"
 	"Prints the problems of the multipath, iSCSI and LVM settings below a device.\n"
-	"Names: lvm, reservation, quorum, timeout_us.\n\n"
+	"Names: lvm, reservation, quorum, timeout_us, exposed, cluster, node, machine, others.\n\n"
+	"       holdfast-disk reservable device=DEVICE cluster=NAME [others=DEVICES]\n"
+	"Exits with 0 if the device can be reserved, and with 9 if it has no reservations or\n"
+	"shares a LUN with one of the DEVICES, which are separated by newlines.\n\n"
 	"       holdfast-disk compare device=DEVICE cluster=NAME id=ID\n"
 	"Checks that DEVICE is the quorum disk of that cluster (exit status 0, otherwise 1).\n";
 
@@ -292,18 +296,52 @@ static void print_finding(enum disk_finding kind, const char *text, void *)
 static int run_audit_command(char **args)
 {
 	struct audit a = {.tool_limit_us = AUDIT_TOOL_US, .report = print_finding};
+	struct exposure e = {.cluster = "", .node = "", .others = "", .machine = ""};
 	const char *timeout = "0";
 	const struct argument all[] = {
-		{"device=", &a.device, NULL}, {"timeout_us=", &timeout, NULL},
-		{"lvm=", NULL, &a.lvm},	      {"reservation=", NULL, &a.reservation},
-		{"quorum=", NULL, &a.quorum}, {0},
+		{"device=", &a.device, NULL},
+		{"timeout_us=", &timeout, NULL},
+		{"lvm=", NULL, &a.lvm},
+		{"reservation=", NULL, &a.reservation},
+		{"quorum=", NULL, &a.quorum},
+		{"exposed=", NULL, &e.exposed},
+		{"cluster=", &e.cluster, NULL},
+		{"node=", &e.node, NULL},
+		{"others=", &e.others, NULL},
+		{"machine=", &e.machine, NULL},
+		{0},
 	};
 
 	if (!parse_arguments(args, all) || !a.device ||
 	    parse_u64(timeout, 0, UINT64_MAX, &a.timeout_us) < 0)
 		return -1;
 	(void)audit_storage_stack(&a);
+	e.device = a.device;
+	e.lvm = a.lvm;
+	if (*e.node && geteuid() == 0)
+		exposure_audit(&e, &a);
 	return 0;
+}
+
+static int run_reservable_command(char **args)
+{
+	struct exposure e = {.others = ""};
+	const struct argument all[] = {
+		{"device=", &e.device, NULL},
+		{"cluster=", &e.cluster, NULL},
+		{"others=", &e.others, NULL},
+		{0},
+	};
+	char errmsg[DISK_ERRMSG_SIZE];
+	enum reservability result;
+
+	if (!parse_arguments(args, all) || !e.device || !e.cluster)
+		return -1;
+	result = exposure_test_disk(&e, errmsg);
+	if (result == RESERVABLE)
+		return 0;
+	(void)fprintf(stderr, DISK_REASON "%s\n", errmsg);
+	return result == UNRESERVABLE ? DISK_UNRESERVABLE : DISK_FAILED;
 }
 
 static void collect_finding(enum disk_finding, const char *text, void *warnings)
@@ -494,6 +532,8 @@ int main(int argc, char **argv)
 		r = run_quorum_command(argv + 2);
 	else if (argc > 1 && strcmp(argv[1], "audit") == 0)
 		r = run_audit_command(argv + 2);
+	else if (argc > 1 && strcmp(argv[1], "reservable") == 0)
+		r = run_reservable_command(argv + 2);
 	else if (argc > 2 && strcmp(argv[1], "paths") == 0)
 		r = paths_run_monitor(argv + 2, STDIN_FILENO);
 	else if (argc > 2 && strcmp(argv[1], "bind") == 0)

@@ -396,6 +396,9 @@ struct managed_config {
 #define CONFIG_WITNESS_PORT	 7414
 #define CONFIG_WITNESS_KEY_BYTES 32
 
+/* What root has declared a node to be. A virtual machine can be paused with its watchdog (E38). */
+enum machine_kind { MACHINE_DETECTED, MACHINE_PHYSICAL, MACHINE_VIRTUAL };
+
 struct node_config {
 	char name[NAME_SIZE];
 	unsigned int line;
@@ -411,6 +414,7 @@ struct node_config {
 	 * has no vote and no address.
 	 */
 	bool removed;
+	uint8_t machine; /* enum machine_kind */
 	uint8_t n_links;
 	struct sockaddr_storage link[LINKS_MAX];
 	uint64_t fence_delay_us;
@@ -651,6 +655,11 @@ const char *config_find_delay_obstacle(const struct config *config, uint16_t gro
 /* Returns true if the volume is replicated to or from another site. */
 bool config_is_volume_paired(const struct config *config, uint8_t volume);
 bool config_group_has_volume(const struct config *config, uint16_t group);
+/*
+ * Returns true if the resource is a shared disk to which a paused owner could write after a
+ * takeover, because it has neither a reservation nor fencing (rule E38).
+ */
+bool config_is_disk_exposed(const struct config *config, const struct resource_config *resource);
 /*
  * Returns true if the group has a volume, and may start on another node while its stop hangs on a
  * node without a lease (rule U15c).

@@ -144,6 +144,8 @@ static void collect_node_health(const struct request_context *req, uint8_t n,
 	fact->disks = req->shm->nodes[n].storage.disks;
 	fact->n_disks = NODE_DISKS_MAX;
 	fact->storage_problem = req->shm->nodes[n].storage.problem;
+	fact->pausable = config->machine == MACHINE_DETECTED ? req->shm->nodes[n].storage.pausable
+							     : config->machine == MACHINE_VIRTUAL;
 	fact->restart_problem = req->shm->nodes[n].restart_problem;
 	fact->store_failed = info.store_failed;
 	if (info.system_disk == SYSTEM_DISK_FAILED)
@@ -461,6 +463,8 @@ static void collect_resource_health(const struct request_context *req)
 		}
 		if (!group->undeclared_guest && needs_guest_declaration(req, i))
 			group->undeclared_guest = resource->name;
+		if (!group->exposed_disk && config_is_disk_exposed(config, resource))
+			group->exposed_disk = resource->name;
 		if (req->shm->blind_monitors[i])
 			group->blind_monitor = resource->name;
 		if (!(group->desired.stopped[bit / 8] & 1U << bit % 8))

@@ -6,6 +6,7 @@
  */
 #include "disk/scsi/paths.h"
 #include "disk/scsi/backing.h"
+#include "disk/scsi/exposure.h"
 #include "disk/scsi/sysfs.h"
 
 #include "include/ipc/disk.h"
@@ -336,6 +337,7 @@ static int run_report_loop(struct path_watch *w)
 {
 	static char text[DISK_PATHS_REPORT_SIZE];
 	struct pollfd daemon = {.fd = w->fd, .events = POLLIN};
+	const bool pausable = exposure_detect_pausable();
 
 	do {
 		struct report report = {.out = fmemopen(text, sizeof text, "w"),
@@ -344,6 +346,8 @@ static int run_report_loop(struct path_watch *w)
 		if (!report.out)
 			return DISK_FAILED;
 		(void)fputc('\n', report.out); /* an empty message would look like EOF */
+		if (pausable)
+			(void)fputs("machine pausable\n", report.out);
 		check_all_watched_devices(w, &report);
 		(void)fclose(report.out);
 		if (send(w->fd, text, strnlen(text, sizeof text), MSG_DONTWAIT | MSG_NOSIGNAL) <

@@ -21,6 +21,8 @@
 #define DISK_FAILED 1
 #define DISK_GONE   7 /* the disk is not mounted, or no longer usable */
 #define DISK_IN_USE 8 /* the disk is in use outside the cluster, on another mount point */
+/* of `holdfast-disk reservable`: the disk cannot be reserved, and no repair would change that */
+#define DISK_UNRESERVABLE 9
 
 /*
  * The kinds of audit finding. `holdfast-disk audit` prints one line per finding: the kind's letter,
@@ -33,6 +35,7 @@ enum disk_finding {
 	DISK_FINDING_NOT_READY = 'n', /* a start would fail until the node is repaired */
 	DISK_FINDING_MISSING = 'm',   /* the device does not exist */
 	DISK_FINDING_UNUSABLE = 'u',  /* the device exists, but a start can never succeed */
+	DISK_FINDING_EXPOSED = 'x',   /* this node could write to the disk after a pause (E38) */
 };
 
 /*
@@ -48,6 +51,7 @@ enum disk_finding {
  *   silent NUMBER TEXT                   no path responds promptly; a start would wait
  *   blocked NUMBER TEXT                  a start would fail for another reason
  *   warning NUMBER TEXT                  a problem that does not prevent a start
+ *   machine pausable                     this node is not known to be a physical machine
  *
  * The receiver ignores unknown lines, because an upgrade replaces this program first.
  */

@@ -92,6 +92,7 @@ struct fence_summary {
 struct node_storage {
 	struct disk_paths disks[NODE_DISKS_MAX];
 	char problem[EVENT_TEXT_SIZE]; /* description of a problem with the paths, or "" */
+	bool pausable;		       /* it was not detected as a physical machine (E38) */
 };
 
 struct shm_node {

@@ -10,6 +10,17 @@
 #define LIST(s, f, n) AT(s, f), AUX_AT(s, n)
 #define ID_MAX	      999999999 /* The largest ID that has nine digits. */
 
+static void print_declared_machine(struct config_slot *slot)
+{
+	if (*(const uint8_t *)slot->field != MACHINE_DETECTED)
+		config_print_keyword(slot);
+}
+
+static const struct config_type machine_type = {
+	STRING("a word in quotes"), .width = 1, .parse = config_parse_keyword,
+	.print = print_declared_machine,
+	.choices = (const char *const[]){"auto", "physical", "virtual", NULL}};
+
 /* clang-format off */
 static const struct config_key file[] = {
 	{.name = "cluster", .section = CONFIG_CLUSTER, .required = true,
@@ -181,6 +192,8 @@ static const struct config_key node[] = {
 	 .default_value = "false"},
 	{KEY("fence_delay", duration), AT(node_config, fence_delay_us), .max = SECONDS(600),
 	 .default_value = "0"},
+	{.name = "machine", .type = &machine_type, AT(node_config, machine),
+	 .help = "physical, or virtual if the node can be paused; detected unless set"},
 	{.name = "fence", .section = CONFIG_LEVEL, .max = FENCE_LEVELS_MAX},
 	{.name = NULL},
 };

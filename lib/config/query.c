@@ -189,6 +189,37 @@ bool config_group_has_volume(const struct config *config, uint16_t group)
 	return false;
 }
 
+static bool is_on_volume(const struct config *config, const struct resource_config *r)
+{
+	bool below[RESOURCES_MAX] = {false};
+	size_t index = (size_t)(r - config->resources);
+
+	below[index] = true;
+	for (size_t i = index + 1; i-- > 0;) { /* Dependencies have lower indexes. */
+		const struct resource_config *at = &config->resources[i];
+
+		if (below[i] && at->type == &resource_volume)
+			return true;
+		for (uint8_t k = 0; below[i] && k < at->n_deps; k++)
+			below[at->deps[k]] = true;
+	}
+	return false;
+}
+
+bool config_is_disk_exposed(const struct config *config, const struct resource_config *resource)
+{
+	const struct group_config *group = &config->groups[resource->group];
+	struct shared_disk disk;
+
+	/* In manual mode, an administrator confirms that the former owner is off. */
+	if (config->takeover == TAKEOVER_FENCE || config_is_manual_mode(config) ||
+	    group->n_nodes < 2 || group->accept_split_brain_risk)
+		return false;
+	return resource->type && resource->type->shared_disk &&
+	       resource->type->shared_disk(resource, &disk) && !disk.reservation &&
+	       !is_on_volume(config, resource);
+}
+
 bool config_lease_suffices(const struct config *config, uint16_t group)
 {
 	struct config_unenforced found = find_resources_needing_watchdog(config, group);

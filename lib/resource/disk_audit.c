@@ -107,6 +107,9 @@ static bool is_finding_fatal(const struct config *config, const struct resource_
 		return false;
 	if (kind == DISK_FINDING_UNUSABLE)
 		return true;
+	/* An existing group keeps running, and the status reports it (E38). */
+	if (kind == DISK_FINDING_EXPOSED)
+		return mode == APPLY;
 	if (mode == CHECK_WITHOUT_DISKS)
 		return false;
 	return r && !may_appear && (kind == DISK_FINDING_MISSING || mode == APPLY);
@@ -173,9 +176,27 @@ static bool is_shared_disk(const struct config *config, const struct resource_co
 	       !depends_on_type(config, r, &resource_volume);
 }
 
-static void start_resource_audit(struct audit_job *job, const char *program,
-				 const struct resource_config *r, ha_time deadline)
+static void add_exposure_arguments(struct env_builder *b, const struct config *config,
+				   const struct resource_config *r, const struct node_config *node)
 {
+	static const char *const machines[] = {[MACHINE_DETECTED] = "",
+					       [MACHINE_PHYSICAL] = "physical",
+					       [MACHINE_VIRTUAL] = "virtual"};
+	_cleanup_free_ char *others = disk_list_foreign_devices(config, r->group);
+
+	b->failed |= !others;
+	env_add(b, "cluster=%s", config->cluster_name);
+	env_add(b, "node=%s", node->name);
+	env_add(b, "machine=%s", machines[node->machine]);
+	env_add(b, "exposed=%s", config_is_disk_exposed(config, r) ? "true" : "false");
+	env_add(b, "others=%s", others ?: "");
+}
+
+static void start_resource_audit(struct audit_job *job, const char *program,
+				 const struct config *config, const struct resource_config *r,
+				 ha_time deadline)
+{
+	const int node = config_find_local_node(config);
 	const struct disk_priv *priv = r->priv;
 	uint64_t left_us = ha_time_since(deadline, clock_boottime());
 	char need[RESOURCE_PREREQ_SIZE];
@@ -189,6 +210,8 @@ static void start_resource_audit(struct audit_job *job, const char *program,
 
 	env_add(&b, "lvm=%s", priv->lvm ? "true" : "false");
 	env_add(&b, "reservation=%s", priv->reservation ? "true" : "false");
+	if (node >= 0)
+		add_exposure_arguments(&b, config, r, &config->nodes[node]);
 	job->resource = r;
 	start_audit_job(job, &b, left_us ?: 1);
 }
@@ -207,8 +230,8 @@ static void audit_resources(const struct config *config, const bool selected[RES
 
 		for (; i < config->n_resources && n < PARALLEL; i++)
 			if (selected[i] && is_shared_disk(config, &config->resources[i]))
-				start_resource_audit(&jobs[n++], program, &config->resources[i],
-						     deadline);
+				start_resource_audit(&jobs[n++], program, config,
+						     &config->resources[i], deadline);
 		for (size_t k = 0; k < n; k++)
 			collect_audit_findings(config, &jobs[k], mode, report);
 	}
@@ -249,14 +272,16 @@ void disk_audit_all(const struct config *config, bool needs_disks, struct config
 
 /* ---- config apply ---- */
 
-static bool is_disk_unchanged(const struct config *from, const struct resource_config *r,
-			      const char *node)
+static bool is_disk_unchanged(const struct config *from, const struct config *to,
+			      const struct resource_config *r, const char *node)
 {
 	int index = config_find_resource(from, r->name);
 	const struct resource_config *old = index >= 0 ? &from->resources[index] : NULL;
 	const struct disk_priv *new_priv = r->priv, *old_priv;
 
 	if (!old || old->type != r->type || !may_run_on(from, old, node))
+		return false;
+	if (config_is_disk_exposed(to, r) && !config_is_disk_exposed(from, old))
 		return false;
 	old_priv = old->priv;
 	return strcmp(old_priv->device, new_priv->device) == 0 && old_priv->lvm == new_priv->lvm &&
@@ -278,7 +303,7 @@ void disk_audit_list_changes(const struct config *from, const struct config *to,
 		const struct resource_config *r = &to->resources[i];
 
 		if (r->type == &resource_disk && may_run_on(to, r, node) &&
-		    !is_disk_unchanged(from, r, node))
+		    !is_disk_unchanged(from, to, r, node))
 			n += (size_t)snprintf(ret + n, DISK_AUDIT_LIST_SIZE - n, ",%u", i);
 	}
 }

@@ -263,6 +263,8 @@ def test_shared_disk(use_cluster):
     with Guide(c, 'shared-disk.md') as guide:
         identifier = re.search(r'id = "(\w+)"', guide.through('Prepare the disks'))[1]
         guide.substitute('0123456789abcdef', identifier)
+        guide.substitute(' reservation = true;', '')  # A loop device has none.
+        guide.substitute(' links = ', ' machine = "physical"; links = ')
         guide.through('Configure the cluster')
         c.wait_healthy()
         place(c, 'web', 'n1')

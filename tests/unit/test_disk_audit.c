@@ -327,6 +327,27 @@ TEST(apply_checks_only_changed_disks)
 	(void)config_free(from);
 }
 
+TEST(disk_is_checked_again_when_it_loses_its_protection)
+{
+	static const char nodes[] = "\"node-a\", \"node-b\"";
+	struct config *from = load_disk_config(nodes, "device = \"/dev/x\"; reservation = true;");
+	struct config *to = load_disk_config(nodes, "device = \"/dev/x\";");
+	char list[DISK_AUDIT_LIST_SIZE];
+
+	from->takeover = to->takeover = TAKEOVER_LEASE;
+	from->groups[0].accept_split_brain_risk = to->groups[0].accept_split_brain_risk = false;
+	assert_false(config_is_disk_exposed(from, from->resources));
+	assert_true(config_is_disk_exposed(to, to->resources));
+	disk_audit_list_changes(from, to, "node-a", list);
+	assert_string_equal(list, ",0");
+	disk_audit_list_changes(to, to, "node-a", list);
+	assert_string_equal(list, "");
+	to->takeover = TAKEOVER_FENCE;
+	assert_false(config_is_disk_exposed(to, to->resources));
+	(void)config_free(from);
+	(void)config_free(to);
+}
+
 /*
  * Each kind of finding gets the right severity. The auditor program is looked up next to the
  * running program, so this test runs a copy of itself next to a fake auditor, which reports one

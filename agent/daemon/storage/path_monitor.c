@@ -318,6 +318,10 @@ void path_monitor_update(struct path_monitor *monitor, ha_time now)
 		return;
 	if (!stale)
 		log_changed_disk_paths(monitor);
+	if (monitor->report.pausable && !monitor->announced_pausable) {
+		monitor->announced_pausable = true;
+		context_log_event(monitor->ctx, EVENT_MACHINE_PAUSABLE, 0, 0, "");
+	}
 	log_storage_problem_change(monitor,
 				   stale ? "the paths to its disks are unknown: " DISK_PROGRAM
 					   " is not responding"
@@ -341,6 +345,7 @@ void path_monitor_on_local_event(struct path_monitor *monitor, const struct even
 		return;
 	memset(monitor->announced, 0, sizeof monitor->announced);
 	monitor->announced_problem[0] = '\0';
+	monitor->announced_pausable = false;
 }
 
 /* ---- events of all nodes ---- */
@@ -392,4 +397,6 @@ void path_monitor_apply_event(struct path_monitor *monitor, const struct event *
 		memcpy(node->problem, event->text, sizeof node->problem);
 	else if (event->id == EVENT_STORAGE_RESTORED)
 		node->problem[0] = '\0';
+	else if (event->id == EVENT_MACHINE_PAUSABLE)
+		node->pausable = true;
 }

@@ -31,6 +31,7 @@ struct path_monitor {
 	/* The paths and the problem that this node has last published in events. */
 	struct disk_paths announced[DISK_PATHS_DISKS_MAX];
 	char announced_problem[EVENT_TEXT_SIZE];
+	bool announced_pausable;
 
 	/* each node's storage state, according to its events */
 	struct node_storage nodes[NODES_MAX];

@@ -66,7 +66,9 @@ void path_report_parse(char *text, struct storage_report *ret)
 
 		if (!line)
 			continue;
-		if (strcmp(kind, "disk") != 0)
+		if (strcmp(kind, "machine") == 0)
+			ret->pausable = strcmp(line, "pausable") == 0;
+		else if (strcmp(kind, "disk") != 0)
 			parse_target_line(kind, line, ret);
 		else if (n_disks < DISK_PATHS_DISKS_MAX &&
 			 parse_disk_line(line, &ret->disks[n_disks]))

@@ -26,6 +26,7 @@ struct storage_target {
 struct storage_report {
 	struct disk_paths disks[DISK_PATHS_DISKS_MAX];
 	struct storage_target targets[STORAGE_QUORUM_TARGET + 1];
+	bool pausable;
 };
 
 /*

@@ -139,6 +139,7 @@ struct health_node {
 	uint8_t n_disks;
 	/* Any other storage problem that the node reports; NULL or "": none. */
 	const char *storage_problem;
+	bool pausable; /* It is a virtual machine, as declared or detected (E38). */
 	/* Why the node would not rejoin after a restart (P10); NULL or "": no reason is known. */
 	const char *restart_problem;
 	/* NULL unless the system disk has failed (P12); "" until the event has arrived */
@@ -198,6 +199,7 @@ struct health_group {
 	bool failed_has_journal;   /* That resource runs programs whose output is in the journal. */
 	const char *blind_monitor; /* A resource whose monitor always reports "running", or NULL. */
 	const char *undeclared_guest; /* A resource that needs the key `guests` (G34b), or NULL. */
+	const char *exposed_disk;     /* A disk with neither a reservation nor fencing, or NULL. */
 	/* Name of a resource of the running group that a command has stopped, or "". */
 	char stopped[NAME_SIZE];
 	uint16_t n_stopped;   /* Number of resources that a command has stopped. */

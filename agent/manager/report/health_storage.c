@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Health checks for the paths to shared disks (E20) and the fill levels of file systems (E36). */
+/* Health checks for the paths to shared disks (E20), their protection (E38) and space (E36). */
 #include "agent/manager/report/health.h"
 
 #include "lib/util/parse.h"
@@ -60,6 +60,23 @@ static void check_disk_paths(const struct health_input *input, const struct heal
 			   more);
 }
 
+/* A paused machine's watchdog is paused too, and its kernel writes when it resumes (E38). */
+static void check_exposed_disk(const struct health_input *input, const struct health_group *g,
+			       struct health_report *report)
+{
+	for (uint8_t n = 0; g->exposed_disk && n < input->n_nodes; n++) {
+		if (!node_mask_has(g->allowed, n) || !input->nodes[n].pausable)
+			continue;
+		health_add(report, PROBLEM_DISK_UNPROTECTED, g->name,
+			   "disk %s of group %s has neither a reservation nor fencing, so the "
+			   "virtual machine %s could overwrite it after a pause\n"
+			   "Set up fencing, or reserve the disk: "
+			   "holdfast set resource:%s reservation=true",
+			   g->exposed_disk, g->name, input->nodes[n].name, g->exposed_disk);
+		return;
+	}
+}
+
 void health_check_storage(const struct health_input *input, struct health_report *report)
 {
 	for (uint8_t i = 0; i < input->n_nodes; i++) {
@@ -72,6 +89,8 @@ void health_check_storage(const struct health_input *input, struct health_report
 			health_add(report, PROBLEM_STORAGE_FAULT, n->name, "node %s: %s", n->name,
 				   n->storage_problem);
 	}
+	for (uint16_t g = 0; g < input->n_groups; g++)
+		check_exposed_disk(input, &input->groups[g], report);
 }
 
 /* format_size() shows a large unit only for an exact multiple of it. */

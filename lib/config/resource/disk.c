@@ -253,6 +253,30 @@ static bool get_shared_disk(const struct resource_config *r, struct shared_disk 
 	return !disk_is_on_volume(priv);
 }
 
+char *disk_list_foreign_devices(const struct config *config, uint16_t group)
+{
+	char *list = NULL;
+	size_t size;
+	FILE *out = open_memstream(&list, &size);
+	struct shared_disk disk;
+
+	if (!out)
+		return NULL;
+	if (config->quorum_disk.device)
+		(void)fprintf(out, "%s\n", config->quorum_disk.device);
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+
+		if (r->group != group && r->type == &resource_disk &&
+		    r->type->shared_disk(r, &disk))
+			(void)fprintf(out, "%s\n", disk.device);
+	}
+	if (fclose(out) == 0)
+		return list;
+	free(list);
+	return NULL;
+}
+
 /*
  * Names the disk's device as a prerequisite that must exist on the node. A logical volume is
  * exempt, because its device appears only on the node where it is active.

@@ -31,6 +31,11 @@ extern const struct config_type disk_path_type;
 /* Reports an error if the mount point would hide a directory that the node always needs. */
 void disk_check_mount_point(const struct config *config, const struct resource_config *r,
 			    const char *path, struct config_report *report);
+/*
+ * Returns the devices to which other nodes may write while this node runs `group`, one on each
+ * line. The caller frees the text, which is NULL if memory is short.
+ */
+char *disk_list_foreign_devices(const struct config *config, uint16_t group);
 
 struct bind_priv {
 	char *source, *mount_point;
