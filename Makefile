@@ -174,7 +174,7 @@ $(B)/lib/libipc.a: $(B)/obj/agent/work_form.o
 # ---- programs ----
 PROGRAMS := $(addprefix $(B)/bin/,holdfastd holdfast \
               $(addprefix holdfast-,work https once manager ocf channel tcp site etcd tool import connections shutdown nfs postgres \
-                replication-redis replication-mariadb hook-mariadb \
+                replication-redis replication-mariadb hook-mariadb hook-redis \
                 bgp setup compat rest clients disk volume drbd witness) \
               $(patsubst fence/agents/main_%.c,fence_holdfast_%,$(call sources,fence/agents/main_*.c)) \
               $(if $(wildcard tests/sim/main.c),holdfast-sim))

@@ -34,8 +34,13 @@
 /* How long a silent instance is tolerated if it is idle, and if it is working (G89). */
 #define OCF_ENV_HANG_TIMEOUT "HOLDFAST_HANG_TIMEOUT_MS"
 #define OCF_ENV_BUSY_TIMEOUT "HOLDFAST_BUSY_TIMEOUT_MS"
-/* The program, if any, that is run with "before-start", "after-start" or "after-promote" (G88). */
+/*
+ * The program, if any, that is run with "before-start", "after-start" or "after-promote" (G88), and
+ * with "keep-stopped" or "keep-running" (G90).
+ */
 #define OCF_ENV_HOOK "HOLDFAST_HOOK"
+/* For the last two: the position with which the instance's successor was promoted. */
+#define OCF_ENV_SUCCESSOR "HOLDFAST_SUCCESSOR"
 /*
  * The reason, if any, that the previous periodic check gave for delaying the instance's start or
  * promotion.
@@ -69,6 +74,7 @@
 #define OCF_REPORT_PUBLISHED "published" /* The primary has sent this sequence number (G83). */
 #define OCF_REPORT_STORED    "stored"	 /* Only the listed nodes have stored it (G71). */
 #define OCF_REPORT_VERIFIED  "verified"	 /* This replica is in sync with it (G84). */
+#define OCF_REPORT_DISCARDED "discarded" /* The text says what a failover has discarded (G90). */
 
 /* In JSON, the sequence number of a clone's attributes is [epoch, counter]. */
 static inline json_t *ocf_sequence_to_json(struct log_position sequence)

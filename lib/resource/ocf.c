@@ -152,6 +152,8 @@ static char **add_cluster_variables(const struct resource_command *cmd, char **b
 		env_add(&b, "DBUS_SYSTEM_BUS_ADDRESS=unix:path=/dev/null");
 	if (priv->promotable && ocf_uses_agent(priv, "mariadb"))
 		env_add(&b, OCF_ENV_HOOK "=%s", find_shipped_script("holdfast-hook-mariadb", path));
+	if (priv->promotable && ocf_uses_agent(priv, "redis"))
+		env_add(&b, OCF_ENV_HOOK "=%s", find_shipped_script("holdfast-hook-redis", path));
 	return env_builder_finish(&b);
 }
 

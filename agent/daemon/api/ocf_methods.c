@@ -145,6 +145,16 @@ void method_ocf_get_context(struct varlink_call *call, json_t *parameters, void 
 
 /* ---- OcfReport: evidence for the record of a promotable clone (G71, G83, G84) ---- */
 
+static void log_discarded_writes(struct daemon_context *ctx, uint16_t resource, const char *text)
+{
+	struct event event = context_make_event(ctx, EVENT_WRITES_DISCARDED);
+
+	event.resource = resource;
+	event.group = ctx->config->resources[resource].group;
+	(void)snprintf(event.text, sizeof event.text, "%s", text);
+	ctx->log_event(ctx, &event);
+}
+
 void method_ocf_report(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct daemon_context *ctx = ((struct api *)userdata)->ctx;
@@ -155,6 +165,11 @@ void method_ocf_report(struct varlink_call *call, json_t *parameters, void *user
 
 	if (volume < 0 || ctx->config->resources[i].replication == REPLICATION_NONE) {
 		varlink_reply_invalid_param(call, "resource");
+		return;
+	}
+	if (field_equals(parameters, "kind", OCF_REPORT_DISCARDED)) {
+		log_discarded_writes(ctx, (uint16_t)i, field_get_string(parameters, "text"));
+		api_reply_or_oom(call, json_object());
 		return;
 	}
 	if (field_equals(parameters, "kind", OCF_REPORT_PUBLISHED)) {

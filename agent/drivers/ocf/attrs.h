@@ -44,6 +44,8 @@ enum attr_lifetime { LIFETIME_REBOOT, LIFETIME_FOREVER };
 #define ATTR_POSITION "@position"
 /* Transient: the last check has not shown this replica to be in sync (G84). */
 #define ATTR_LAGGING "@lagging"
+/* On a former primary that may have further writes: the position of its successor (G90). */
+#define ATTR_SUCCESSOR "@successor"
 
 #define ATTR_NAME_MAX 200
 

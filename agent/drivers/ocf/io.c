@@ -217,8 +217,11 @@ int ocf_io_run_hook(struct ocf *o, const char *occasion)
 	if (!argv[0])
 		return 0;
 	end = proc_run_and_wait(&program, &output);
-	if (proc_succeeded(&end))
+	if (proc_succeeded(&end)) {
+		(void)snprintf(o->hook_output, sizeof o->hook_output, "%.*s",
+			       (int)strcspn(text, "\n"), text);
 		return 0;
+	}
 	if (!text[0])
 		return ocf_set_error(o, -EIO, "the %s hook failed: %s", occasion, end.text);
 	return ocf_set_error(o, -EIO, "%.*s", (int)strcspn(text, "\n"), text);

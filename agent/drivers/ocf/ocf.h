@@ -42,6 +42,7 @@ struct ocf {
 	struct position position;	   /* the result of the last check */
 	char check_error[OCF_ERRMSG_SIZE]; /* why the last check failed, or "" */
 	bool verified; /* The last check has shown that this replica is in sync. */
+	char hook_output[OCF_ERRMSG_SIZE]; /* the first line of the last hook that succeeded */
 	/* These fields are for the handling of a hung instance (G89). */
 	bool starts, stops, reconciles; /* the kind of the step; a demotion counts as `stops` */
 	bool was_silent;		/* The instance was silent when this step began. */
@@ -171,6 +172,16 @@ change_fn replication_publish_sync_state, replication_publish_position;
 bool replication_may_have_missed_record(const struct ocf *o);
 /* Whether the instance is still receiving the last writes of a demoted primary (G86). */
 bool replication_is_catching_up(const struct ocf *o);
+
+/* ---- The writes that a failover discards: agent/drivers/ocf/discarded.c ---- */
+
+/* In a promotion, before the record changes: marks the instances that may have further writes. */
+void discarded_mark_former_primary(struct ocf *o);
+/*
+ * If this instance is marked, keeps a copy of its data and logs an event. Returns -errno, with
+ * o->errmsg set, if the instance must not follow the primary yet.
+ */
+_must_check_ int discarded_keep(struct ocf *o, bool is_running);
 
 /* ---- Entry points; each returns the exit status ---- */
 int ocf_run_step(struct ocf *o, const char *step);

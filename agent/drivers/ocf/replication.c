@@ -110,6 +110,7 @@ int replication_record_promotion(struct ocf *o, const void *)
 		set_attr(o, PERMANENT_ATTR("", ATTR_RECORD), NULL);
 		return 0;
 	}
+	discarded_mark_former_primary(o);
 	json_array_foreach (o->nodes, i, name) {
 		const char *node = json_string_value(name);
 

@@ -506,7 +506,7 @@ static int start_instance(struct ocf *o)
 	int code;
 
 	if (ocf_io_run_hook(o, "before-start") < 0 ||
-	    retry_while_eagain(o, try_record_start_on_members) < 0)
+	    retry_while_eagain(o, try_record_start_on_members) < 0 || discarded_keep(o, false) < 0)
 		return report_result(o, AGENT_FAILED);
 	(void)json_object_del(o->step_state, "last_promoted");
 	(void)ocf_record_promotion_id(o);
@@ -515,6 +515,8 @@ static int start_instance(struct ocf *o)
 	if (code != AGENT_OK)
 		return code;
 	run_optional_hook(o, "after-start");
+	if (discarded_keep(o, true) < 0)
+		return report_result(o, AGENT_FAILED);
 	ocf_notify_local_action(o, "post", "start");
 	code = run_monitor_action(o);
 	if (code != AGENT_PROMOTED || !o->promotable)
@@ -886,6 +888,9 @@ static int reconcile_running_instance(struct ocf *o)
 	if (state == UNPROMOTABLE_STOPPED || state == UNPROMOTABLE_BANNED)
 		return report_result(o,
 				     is_in_maintenance(o) ? RECONCILE_NO_PROMOTION : AGENT_FAILED);
+	/* A notification makes the instance follow the new primary, which replaces its data. */
+	if (!promoted && !is_in_maintenance(o) && discarded_keep(o, true) < 0)
+		return report_result(o, AGENT_FAILED);
 	if (o->check)
 		return reconcile_checked_instance(o);
 	if (promoted)
