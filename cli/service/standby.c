@@ -129,6 +129,7 @@ static json_t *finding_to_json(const json_t *report, const json_t *finding)
 
 	(void)json_object_del(result, "id");
 	(void)json_object_del(result, "acceptance_id");
+	(void)json_object_del(result, "rehearsed");
 	if (delegation_is_active()) /* The detail is the output of the service's program. */
 		(void)json_object_del(result, "detail");
 	(void)json_object_update_new(result, json_pack("{s:s, s:s}", "node",
@@ -190,6 +191,22 @@ static void print_remedies(const struct survey *v, const char *name, const char 
 	text_printf(out, "To keep things as they are: holdfast service check %s --accept\n", name);
 }
 
+static bool has_failed_rehearsal(const struct survey *v, const char *node)
+{
+	const json_t *finding;
+	json_t *report;
+	size_t i;
+
+	json_array_foreach (v->reports, i, report) {
+		field_each (finding, report, "findings")
+			if (field_equals(report, "node", node) &&
+			    field_equals(finding, "kind", "obstacle") &&
+			    field_get_bool(finding, "rehearsed"))
+				return true;
+	}
+	return false;
+}
+
 enum cli_exit cli_service_check(struct cli *cli, const struct cli_args *args)
 {
 	struct survey v = survey_standbys(cli, args->arg[0], NULL, json_object());
@@ -212,7 +229,8 @@ enum cli_exit cli_service_check(struct cli *cli, const struct cli_args *args)
 						json_object_get(finding, "acceptance_id")
 							?: json_object_get(finding, "id"));
 			open++;
-			if (field_get_bool(finding, "newer"))
+			if (field_get_bool(finding, "newer") &&
+			    !has_failed_rehearsal(&v, field_get_string(report, "node")))
 				newer_node = field_get_string(report, "node");
 		}
 	}
@@ -295,8 +313,76 @@ static json_t *preview_changes(const struct survey *v, bool named, FILE *out)
 	return changes;
 }
 
+enum verdict { FILES_UNTESTED, FILES_PASS, FILES_FAIL };
+
+/* A node with version 0.11.0 lacks this step. */
+static enum verdict rehearse_on(const struct survey *v, const char *node, const char **ret_obstacle)
+{
+	enum verdict verdict = FILES_PASS;
+	const char *unit;
+
+	each_string (unit, v->units) {
+		const struct rehearsal_report found =
+			message_decode(rehearsal_report,
+				       service_try_step(&v->service, node, unit, "rehearse", NULL));
+
+		*ret_obstacle = found.obstacle;
+		if (*found.obstacle)
+			return FILES_FAIL;
+		if (!found.present)
+			verdict = FILES_UNTESTED;
+	}
+	return verdict;
+}
+
+static bool changes_node(const json_t *changes, const char *node)
+{
+	json_t *change;
+	size_t i;
+
+	json_array_foreach (changes, i, change) {
+		if (field_equals(change, "node", node))
+			return true;
+	}
+	return false;
+}
+
+/*
+ * Exits if files that fail their test would replace files that may pass. A named path may not be
+ * the faulty one, so then only the receiving node's test of the result counts. Returns the nodes
+ * whose failing files the copy repairs.
+ */
+static json_t *compare_rehearsals(const struct survey *v, const char *name, const json_t *changes,
+				  bool named)
+{
+	json_t *repaired = json_array();
+	const char *node, *obstacle = "", *ignored;
+	enum verdict source, target;
+
+	if (!json_array_size(changes))
+		return repaired;
+	source = rehearse_on(v, v->source, &obstacle);
+	each_string (node, field_get_array(v->group, "nodes")) {
+		if (!changes_node(changes, node))
+			continue;
+		target = rehearse_on(v, node, &ignored);
+		if (source == FILES_PASS && target == FILES_FAIL)
+			strings_append(repaired, node);
+		if (source == FILES_FAIL && target != FILES_FAIL &&
+		    (!named || target != FILES_PASS))
+			cli_fail_exit(
+				v->service.cli, CLI_FAILED, "FailsTest",
+				"nothing was changed, because the service would not start with "
+				"the files of %s (%s). Correct them there, or replace them: "
+				"holdfast service sync %s --from %s",
+				v->source, obstacle, name, node);
+	}
+	return repaired;
+}
+
 /* The files of a configuration belong together, so one edit prevents the whole copy. */
-static void refuse_to_undo_edits(const struct survey *v, const char *name, const json_t *changes)
+static void refuse_to_undo_edits(const struct survey *v, const char *name, const json_t *changes,
+				 const json_t *repaired)
 {
 	const json_t *worst = NULL;
 	json_t *change;
@@ -304,7 +390,8 @@ static void refuse_to_undo_edits(const struct survey *v, const char *name, const
 
 	json_array_foreach (changes, i, change) {
 		if (!field_get_bool(worst, "newer") &&
-		    !json_is_false(json_object_get(change, "newer")))
+		    !json_is_false(json_object_get(change, "newer")) &&
+		    !string_array_contains(repaired, field_get_string(change, "node")))
 			worst = change;
 	}
 	if (!worst)
@@ -352,7 +439,7 @@ static json_t *copy_files(struct survey *v, FILE *out)
 
 enum cli_exit cli_service_sync(struct cli *cli, const struct cli_args *args)
 {
-	json_t *paths = read_paths(cli, args), *changes, *backups = json_array();
+	json_t *paths = read_paths(cli, args), *changes, *repaired, *backups = json_array();
 	struct survey v =
 		survey_standbys(cli, args->arg[0], cli_option_value(args, "from"),
 				json_pack("{s:b, s:O}", "only_files", true, "paths", paths));
@@ -363,8 +450,9 @@ enum cli_exit cli_service_sync(struct cli *cli, const struct cli_args *args)
 	changes = preview_changes(&v, json_array_size(paths), out);
 	apply = json_array_size(changes) && !cli_has_option(args, "dry-run");
 	fflush(out);
+	repaired = compare_rehearsals(&v, args->arg[0], changes, json_array_size(paths));
 	if (!cli_has_option(args, "replace-newer"))
-		refuse_to_undo_edits(&v, args->arg[0], changes);
+		refuse_to_undo_edits(&v, args->arg[0], changes, repaired);
 	if (apply) {
 		confirm_unless_yes(cli, args, "Make these files like those of %s", v.source);
 		backups = copy_files(&v, out);

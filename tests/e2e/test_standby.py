@@ -164,6 +164,20 @@ def test_edit_is_not_undone_after_a_failover(c):
 
 
 @pytest.mark.slow
+def test_failing_files_replace_no_passing_ones(c):
+    c.add_service()
+    c.run('n2', 'echo error in line 2 >>/etc/shop/main')
+    assert '--from n2' not in c.run('n1', CHECK, status=1)
+    c.refuses(f'{SYNC} --from n2 --yes', 'files of n2', 'holdfast service sync app --from n1')
+    c.refuses(f'{SYNC} --from n2 /etc/shop/main --yes', 'n1: the previous files were restored')
+    c.run('n1', f'! grep error /etc/shop/main; {SYNC_OLDER} --from n1 --yes; {CHECK}')
+
+    c.run('n1', 'echo error in line 2 >>/etc/shop/main')
+    c.refuses(f'{SYNC} --yes', 'files of n1', 'holdfast service sync app --from n2')
+    c.run('n1', f'{SYNC_OLDER} --from n2 --yes; ! grep error /etc/shop/main')
+
+
+@pytest.mark.slow
 def test_script_of_the_command_is_compared(c):
     """Field case data-6."""
     c.write('n1', '/srv/worker/run', 'exec sleep infinity\n')

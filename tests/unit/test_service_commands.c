@@ -351,21 +351,22 @@ TEST(removal_deletes_only_an_unfinished_copy_after_confirmation)
 TEST(sync_copies_accepted_and_guessed_files_only_if_they_are_named)
 {
 	cluster = (struct cluster){.outputs = FINDINGS};
-	assert_string_equal(run("service sync app --yes", CLI_OK, ""),
-			    "n2 check-standby\nn2 sync-standby ['plain']\n");
+	assert_string_equal(
+		run("service sync app --yes", CLI_OK, ""),
+		"n2 check-standby\nn1 rehearse\nn2 rehearse\nn2 sync-standby ['plain']\n");
 	assert_has(run("service sync app /etc --yes", CLI_OK, ""),
 		   "n2 sync-standby ['plain', 'accepted', 'guessed']\n");
 }
 
 TEST(files_are_copied_and_findings_accepted_only_after_confirmation)
 {
-	static const char only_compared[] = "n2 check-standby\n";
+	static const char only_compared[] = "n2 check-standby\nn1 rehearse\nn2 rehearse\n";
 
 	cluster = (struct cluster){.outputs = FINDINGS};
 	assert_string_equal(run("service sync app", CLI_USAGE, "confirmation"), only_compared);
 	assert_string_equal(run("service sync app --yes --dry-run", CLI_OK, ""), only_compared);
 	assert_string_equal(run("service check app --accept", CLI_USAGE, "confirmation"),
-			    only_compared);
+			    "n2 check-standby\n");
 }
 
 /* Field case data-3. A node with version 0.10.0 does not say which copy is newer. */
@@ -381,7 +382,7 @@ TEST(file_that_is_or_may_be_newer_is_replaced_only_on_request)
 					    "'path': '/etc/b', 'action': 'replace'%s}]}}",
 					    *field)};
 		assert_string_equal(run("service sync app /etc --yes", CLI_FAILED, "newer on n2"),
-				    "n2 check-standby\n");
+				    "n2 check-standby\nn1 rehearse\nn2 rehearse\n");
 		assert_has(run("service sync app --yes --replace-newer", CLI_OK, ""),
 			   "n2 sync-standby ['new', 'edited']\n");
 	}
@@ -392,10 +393,38 @@ TEST(sync_from_a_standby_needs_nodes_that_understand_it)
 	cluster = (struct cluster){.outputs = "{'n1 check-standby': {'source': 'n2', 'findings': "
 					      "[{'id': 'a', 'path': '/etc/a', 'newer': false}]}}"};
 	assert_string_equal(run("service sync app --yes --from n2", CLI_OK, ""),
-			    "n1 check-standby\nn1 sync-standby ['a']\n");
+			    "n1 check-standby\nn2 rehearse\nn1 rehearse\nn1 sync-standby ['a']\n");
 	(void)run("service sync app --yes --from n3", CLI_USAGE, "not a node that can run");
 	cluster = (struct cluster){0};
 	(void)run("service sync app --yes --from n2", CLI_FAILED, "only from the owner");
+}
+
+#define EDITED(node, source)                            \
+	"'" node " check-standby': {'source': '" source \
+	"', 'findings': [{'id': 'a', 'path': '/etc/a', 'newer': true}]}"
+#define BROKEN(node) "'" node " rehearse': {'obstacle': 'it fails the test'}"
+
+TEST(files_that_fail_the_test_never_replace_files_that_may_pass)
+{
+	cluster = (struct cluster){.outputs = "{" EDITED("n1", "n2") ", " BROKEN("n2") "}"};
+	assert_lacks(run("service sync app --yes --from n2 --replace-newer", CLI_FAILED,
+			 "service sync app --from n1"),
+		     "sync-standby");
+	cluster.outputs = "{" EDITED("n2", "n1") ", " BROKEN("n1") "}";
+	assert_lacks(run("service sync app --yes --replace-newer", CLI_FAILED, "files of n1"),
+		     "sync-standby");
+	cluster.outputs = "{" EDITED("n2", "n1") ", " BROKEN("n1") ", 'n2 rehearse': null}";
+	assert_lacks(
+		run("service sync app /etc/a --yes --replace-newer", CLI_FAILED, "files of n1"),
+		"sync-standby");
+}
+
+TEST(newer_files_that_fail_the_test_are_replaced)
+{
+	cluster = (struct cluster){.outputs = "{" EDITED("n2", "n1") ", " BROKEN("n2") "}"};
+	assert_has(run("service sync app --yes", CLI_OK, ""), "n2 sync-standby");
+	cluster.outputs = "{" EDITED("n2", "n1") ", " BROKEN("n2") ", 'n1 rehearse': null}";
+	assert_lacks(run("service sync app --yes", CLI_FAILED, "newer on n2"), "sync-standby");
 }
 
 TEST(standby_that_was_not_compared_does_not_count_as_equal)

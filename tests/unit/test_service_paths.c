@@ -203,6 +203,13 @@ FAKE(json_t *, owner_run_step)(const struct standby *, const char *, json_t *inp
 	return json_pack("{s:s}", "data", text);
 }
 
+static bool rejects_copies;
+
+static bool may_keep_copies(const struct standby *, void *)
+{
+	return !rejects_copies;
+}
+
 static json_t *apply_changes(const json_t *changes)
 {
 	const struct standby s = {
@@ -212,7 +219,7 @@ static json_t *apply_changes(const json_t *changes)
 	char backup[PATH_MAX];
 
 	file_list_add_json(&wanted, files);
-	sync_apply(&s, &wanted, backup);
+	(void)sync_apply(&s, &wanted, may_keep_copies, NULL, backup);
 	return json_object();
 }
 
@@ -256,6 +263,19 @@ TEST(copy_gets_the_owner_and_mode_of_its_original, setup, root_scratch_remove)
 	expect_status("etc/file", NOBODY, 1234, S_IFREG | 0640);
 	expect_status("etc/directory", NOBODY, 1234, S_IFDIR | 0750);
 	expect_status("etc/link", NOBODY, 1234, S_IFLNK | 0777);
+}
+
+TEST(rejected_copies_are_undone, setup, root_scratch_remove)
+{
+	shell_in_scratch("echo own >etc/file; chmod 604 etc/file; touch -d @1000 etc/file");
+	rejects_copies = true;
+	assert_string_equal(sync_path("etc/file", make_entry("file", 0640)), "");
+	assert_string_equal(sync_path("etc/file", NULL), "");
+	assert_string_equal(sync_path("etc/new", make_entry("file", 0640)), "");
+	rejects_copies = false;
+	assert_string_equal(scratch_read("etc/file"), "own\n");
+	expect_status("etc/file", 0, 0, S_IFREG | 0604);
+	shell_in_scratch("test ! -e etc/new && test $(stat -c %%Y etc/file) = 1000");
 }
 
 /* A new file inherits the default ACL of its directory, and chmod would put that into effect. */

@@ -22,6 +22,7 @@ static struct node {
 	const char *times; /* the owner's reply to "describe-times", or NULL */
 	const char *mount; /* of the standby's file, or NULL */
 	bool too_many_files, generated;
+	bool fails_test, copies_fail_test;
 	const char *command; /* ExecStart= */
 	const char *user;    /* User= */
 	const char *output;  /* of each command; NULL: the command fails */
@@ -60,8 +61,10 @@ FAKE(bool, unit_is_running)(const char *)
 	return false;
 }
 
-FAKE(const char *, unit_get_string)(const char *, const char *, const char *property)
+FAKE(const char *, unit_get_string)(const char *unit, const char *, const char *property)
 {
+	if (strcmp(unit, UNIT) == 0 && strcmp(property, "LoadState") == 0)
+		return "loaded";
 	return strcmp(property, "User") == 0 ? node.user : "";
 }
 
@@ -104,7 +107,7 @@ FAKE(int, usleep)(useconds_t)
 
 FAKE(struct finding *, rehearse_start)(const struct standby *, const struct manifest *)
 {
-	return NULL;
+	return node.fails_test ? finding_new(FINDING_OBSTACLE, "it fails the test") : NULL;
 }
 
 FAKE(void, manifest_collect)(const struct standby *, struct manifest *ret)
@@ -119,13 +122,16 @@ FAKE(void, manifest_collect)(const struct standby *, struct manifest *ret)
 	(void)snprintf(file->mount, sizeof file->mount, "%s", node.mount ?: "");
 }
 
-FAKE(void, sync_apply)
-(const struct standby *, const struct file_list *wanted, char ret[static PATH_MAX])
+FAKE(bool, sync_apply)
+(const struct standby *s, const struct file_list *wanted,
+ bool (*may_keep)(const struct standby *, void *), void *userdata, char ret[static PATH_MAX])
 {
 	for (size_t i = 0; i < wanted->n; i++)
 		log_action("%s %s", wanted->files[i]->entry.type == ENTRY_ABSENT ? "remove" : "add",
 			   basename(wanted->files[i]->path));
 	*ret = '\0';
+	node.fails_test = node.copies_fail_test;
+	return may_keep(s, userdata);
 }
 
 FAKE(int, varlink_client_connect_host)
@@ -214,6 +220,18 @@ TEST(sync_copies_only_the_selected_files, setup, scratch_remove)
 	assert_lacks(
 		run_step_for_text("check-standby", format_text("'paths': ['%s']", in_scratch("a"))),
 		"conf");
+}
+
+TEST(copies_that_fail_the_test_stay_only_if_the_previous_files_failed_too, setup, scratch_remove)
+{
+	const char *ids;
+
+	node.description = describe_files(owner_file("conf", "1"));
+	ids = select_first_finding();
+	node.copies_fail_test = true;
+	assert_has(run_step_for_text("sync-standby", ids), "'failure'");
+	node.fails_test = true;
+	assert_has(run_step_for_text("sync-standby", ids), "'backup'");
 }
 
 TEST(file_that_has_changed_since_the_preview_is_not_copied, setup, scratch_remove)

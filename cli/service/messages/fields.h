@@ -238,6 +238,11 @@ MESSAGE(disk_search)
 FIELD(disk_search, FLAG, found)
 END
 
+/* "rehearse" */
+MESSAGE(rehearsal_report)
+FIELD(rehearsal_report, TEXT, obstacle) /* why the unit would not start with its files, or "" */
+END
+
 /* "inspect-directory" */
 MESSAGE(directory_contents)
 /* the one that holds the path, and that only root can rename */

@@ -109,6 +109,8 @@ static json_t *finding_to_json(const struct finding *f)
 		(void)json_object_set_new(result, "detail", status_string_to_json(f->detail));
 	if (*f->acceptance_id)
 		(void)json_object_set_new(result, "acceptance_id", json_string(f->acceptance_id));
+	if (f->rehearsed)
+		(void)json_object_set_new(result, "rehearsed", json_true());
 	if (f->exposes)
 		(void)json_object_set_new(result, "exposes", json_string(f->file->path));
 	if (f->action != ACTION_NONE)
@@ -401,8 +403,10 @@ static void find_obstacles(struct report *r, const struct manifest *manifest, co
 	else if (owner && !find_port_holder(r, owner))
 		find_same_process(r, json_object_get(owner, "process"));
 	finding = rehearse_start(r->s, manifest);
-	if (finding)
-		add_finding(r, finding, finding->text, files, NULL);
+	if (!finding)
+		return;
+	finding->rehearsed = true;
+	add_finding(r, finding, finding->text, files, NULL);
 }
 
 static void report_free(const struct report *r)
@@ -540,13 +544,51 @@ static void refuse_copies_into(const struct standby *s, const char *directory,
 	}
 }
 
+/* Returns why the unit would not start with this node's present files, or "". */
+static const char *find_start_obstacle(const struct standby *s)
+{
+	_cleanup_(manifest_free) struct manifest manifest = {0};
+	_cleanup_free_ struct finding *finding = NULL;
+
+	manifest_collect(s, &manifest);
+	finding = rehearse_start(s, &manifest);
+	return message_keep_text(finding && finding->kind == FINDING_OBSTACLE ? finding->text : "");
+}
+
+static json_t *rehearse_files(const struct standby *s, const json_t *)
+{
+	return message_json(rehearsal_report, .obstacle = find_start_obstacle(s));
+}
+
+struct copy_trial {
+	bool changes_units, has_passed; /* The latter is about the files before the copy. */
+	const char *obstacle;
+};
+
+static void reload_changed_units(const struct copy_trial *trial)
+{
+	if (trial->changes_units)
+		(void)sd_bus_call_method(unit_get_bus(), MANAGER_NAME, "/org/freedesktop/systemd1",
+					 MANAGER_NAME ".Manager", "Reload", NULL, NULL, "");
+}
+
+/* Files that pass on their own node can fail here, above all if only some of them are copied. */
+static bool may_keep_copies(const struct standby *s, void *userdata)
+{
+	struct copy_trial *trial = userdata;
+
+	reload_changed_units(trial);
+	trial->obstacle = trial->has_passed ? find_start_obstacle(s) : "";
+	return !*trial->obstacle;
+}
+
 /* Copies only what the preview has shown: a file that has changed since then has another ID. */
 static json_t *sync_standby(const struct standby *s, const json_t *input)
 {
 	_cleanup_(report_free) const struct report r = make_report(s, false);
 	_cleanup_(file_list_free) struct file_list wanted = {0};
 	const json_t *ids = field_get_array(input, "ids");
-	bool changes_units = false;
+	struct copy_trial trial = {0};
 	char backup[PATH_MAX];
 
 	for (size_t i = 0; i < r.n; i++) {
@@ -555,7 +597,7 @@ static json_t *sync_standby(const struct standby *s, const json_t *input)
 		if (f->action == ACTION_NONE || !string_array_contains(ids, f->id))
 			continue;
 		file_list_add(&wanted, f->file->path)->entry = f->file->entry;
-		changes_units |= strstr(f->file->path, "/systemd/") != NULL;
+		trial.changes_units |= strstr(f->file->path, "/systemd/") != NULL;
 	}
 	if (wanted.n != json_array_size(ids))
 		step_fail("%s. Repeat this command", r.compared ? "the files have changed meanwhile"
@@ -563,10 +605,15 @@ static json_t *sync_standby(const struct standby *s, const json_t *input)
 	for (size_t i = 0; i < r.n; i++)
 		if (r.findings[i]->exposes && !string_array_contains(ids, r.findings[i]->id))
 			refuse_copies_into(s, r.findings[i]->file->path, &wanted);
-	sync_apply(s, &wanted, backup);
-	if (changes_units)
-		(void)sd_bus_call_method(unit_get_bus(), MANAGER_NAME, "/org/freedesktop/systemd1",
-					 MANAGER_NAME ".Manager", "Reload", NULL, NULL, "");
+	trial.has_passed =
+		strcmp(unit_get_string(s->unit, UNIT_INTERFACE, "LoadState"), "loaded") == 0 &&
+		!*find_start_obstacle(s);
+	if (!sync_apply(s, &wanted, may_keep_copies, &trial, backup)) {
+		reload_changed_units(&trial);
+		step_fail("the previous files were restored, because the service would not start "
+			  "with the copies (%s). Correct the files on %s, or copy all that differ",
+			  trial.obstacle, get_source_name(s));
+	}
 	return json_pack("{s:s, s:b}", "backup", backup, "standby_changed", true);
 }
 
@@ -578,6 +625,7 @@ static const struct {
 	{"summarize-standby", summarize_standby, false},
 	{"check-standby", check_standby, true},
 	{"sync-standby", sync_standby, true},
+	{"rehearse", rehearse_files, true},
 	{"accept-findings", accept_findings, true},
 	{"find-setting", setting_find_address, true},
 	{"describe", owner_describe, false},

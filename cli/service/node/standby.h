@@ -192,6 +192,7 @@ struct finding {
 	char id[FINGERPRINT_SIZE];
 	char acceptance_id[FINGERPRINT_SIZE]; /* unless empty, an acceptance stores this instead */
 	bool accepted;
+	bool rehearsed; /* The rehearsal of the start has found it. */
 
 	const struct file *file; /* the owner's, if the finding is about a file; otherwise NULL */
 	enum action action;	 /* of a copy from the owner */
@@ -256,8 +257,12 @@ struct finding *rehearse_start(const struct standby *s, const struct manifest *m
 
 /* The step with which the owner sends a part of a file. */
 json_t *sync_read_file(const struct standby *s, const json_t *input);
-/* Makes this node's files like the `wanted` ones, and stores the directory of the backup. */
-void sync_apply(const struct standby *s, const struct file_list *wanted,
+/*
+ * Makes this node's files like the `wanted` ones, and stores the directory of the backup. If
+ * `may_keep` then returns false, the previous files are restored, and the result is false.
+ */
+bool sync_apply(const struct standby *s, const struct file_list *wanted,
+		bool (*may_keep)(const struct standby *s, void *userdata), void *userdata,
 		char ret_backup[static PATH_MAX]);
 
 #endif

@@ -248,21 +248,34 @@ static void fetch_file(const struct standby *s, struct copy *copy)
 		step_fail("%s has changed meanwhile. Repeat this command", copy->path);
 }
 
-static int back_up(const struct standby *s, const char *backup, const char *path)
+/* Reads this node's own file, from which a backup is made and a copy undone. */
+static void read_previous_file(const struct standby *s, struct copy *copy)
 {
 	_cleanup_(place_close) struct place from = {.directory = -1};
-	_cleanup_(content_free) struct content content = {0};
-	char target[2 * PATH_MAX];
-	struct copy copy = {0};
+	char safe_path[PATH_MAX + 32];
 	struct stat st;
 
-	if (place_open(s->mounts, path, &from) >= 0 && strcmp(from.path, path) == 0)
-		copy.entry = entry_read(&from, &content);
+	if (place_open(s->mounts, copy->path, &from) < 0 || strcmp(from.path, copy->path) != 0)
+		return;
+	copy->entry = entry_read(&from, &copy->content);
+	if (fstatat(from.directory, from.name, &st, AT_SYMLINK_NOFOLLOW) == 0)
+		copy->mtime = st.st_mtim;
+	(void)snprintf(safe_path, sizeof safe_path, "/proc/self/fd/%d/%s", from.directory,
+		       from.name);
+	label_get(safe_path, copy->label);
+}
+
+static int back_up(const char *backup, const struct copy *previous)
+{
+	const struct copy copy = {.entry = previous->entry, .content = previous->content};
+	const char *path = previous->path;
+	char target[2 * PATH_MAX];
+	struct stat st;
+
 	if (copy.entry.type == ENTRY_ABSENT || copy.entry.type == ENTRY_DIRECTORY)
 		return 0;
-	if (content.n == CONTENT_MAX)
+	if (copy.content.n == CONTENT_MAX)
 		return -EFBIG;
-	copy.content = content;
 	/* The backup may hold another account's link, so it must consist of real directories. */
 	(void)snprintf(target, sizeof target, "%s%s", backup, path);
 	for (char *slash = target + strlen(backup); (slash = strchr(slash + 1, '/'));
@@ -306,39 +319,57 @@ static bool is_below_failure(const struct copy *copies, size_t i)
 	return false;
 }
 
-void sync_apply(const struct standby *s, const struct file_list *wanted,
-		char ret_backup[static PATH_MAX])
+static void write_copies(const struct standby *s, struct copy *copies, size_t n, const char *backup)
 {
-	_cleanup_free_ struct copy *copies = check_alloc(calloc(wanted->n + 1, sizeof *copies));
 	char errmsg[PATH_MAX] = "";
 	int r;
 
+	for (size_t i = n; i-- > 0;) {
+		r = change_path(s->mounts, copies[i].path, &copies[i], clear_place);
+		record_error(copies[i].path, r, errmsg);
+	}
+	for (size_t i = 0; i < n; i++) {
+		if (copies[i].entry.type != ENTRY_ABSENT && !is_below_failure(copies, i)) {
+			r = change_path(s->mounts, copies[i].path, &copies[i], write_entry);
+			record_error(copies[i].path, r, errmsg);
+			copies[i].failed = r < 0;
+		}
+	}
+	if (*errmsg)
+		step_fail("%s. Change it by hand. The backup of the other files is in %s", errmsg,
+			  backup);
+}
+
+bool sync_apply(const struct standby *s, const struct file_list *wanted,
+		bool (*may_keep)(const struct standby *s, void *userdata), void *userdata,
+		char ret_backup[static PATH_MAX])
+{
+	_cleanup_free_ struct copy *copies = check_alloc(calloc(wanted->n + 1, sizeof *copies));
+	_cleanup_free_ struct copy *previous = check_alloc(calloc(wanted->n + 1, sizeof *previous));
+	bool kept;
+	int r;
+
 	for (size_t i = 0; i < wanted->n; i++) {
-		copies[i].path = wanted->files[i]->path;
+		copies[i].path = previous[i].path = wanted->files[i]->path;
 		copies[i].entry = wanted->files[i]->entry;
 		if (copies[i].entry.type != ENTRY_ABSENT)
 			fetch_file(s, &copies[i]);
 	}
 	create_backup_directory(s, ret_backup);
 	for (size_t i = 0; i < wanted->n; i++) {
-		r = back_up(s, ret_backup, copies[i].path);
+		read_previous_file(s, &previous[i]);
+		r = back_up(ret_backup, &previous[i]);
 		if (r < 0)
 			step_fail("nothing was changed, because the backup of %s has failed: %s",
 				  copies[i].path, strerror(-r));
 	}
-	for (size_t i = wanted->n; i-- > 0;) {
-		r = change_path(s->mounts, copies[i].path, &copies[i], clear_place);
-		record_error(copies[i].path, r, errmsg);
-	}
+	write_copies(s, copies, wanted->n, ret_backup);
+	kept = may_keep(s, userdata);
+	if (!kept)
+		write_copies(s, previous, wanted->n, ret_backup);
 	for (size_t i = 0; i < wanted->n; i++) {
-		if (copies[i].entry.type != ENTRY_ABSENT && !is_below_failure(copies, i)) {
-			r = change_path(s->mounts, copies[i].path, &copies[i], write_entry);
-			record_error(copies[i].path, r, errmsg);
-			copies[i].failed = r < 0;
-		}
 		content_free(&copies[i].content);
+		content_free(&previous[i].content);
 	}
-	if (*errmsg)
-		step_fail("%s. Change it by hand. The backup of the other files is in %s", errmsg,
-			  ret_backup);
+	return kept;
 }
