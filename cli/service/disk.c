@@ -1,10 +1,51 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* `holdfast service add`: checks what a disk would hide, and the owners of the data that move. */
+/* `holdfast service add`: checks a disk's reservations, what it hides, and the data's owners. */
 #include "cli/service/service.h"
 #include "cli/text.h"
 #include "include/status.h"
 
 #include <string.h>
+
+void service_choose_reservation(struct service *s)
+{
+	const struct reservation_request *request = &s->plan.reservation;
+	const char *node;
+
+	if (!request->present)
+		return;
+	each_string (node, s->plan.nodes) {
+		json_t *input = message_encode(reservation_request, request);
+		const struct reservation_report found = message_decode(
+			reservation_report,
+			service_try_step(s, node, s->unit, "test-reservation", input));
+
+		if (!found.present)
+			service_refuse(s,
+				       "a disk can be added only while %s is online, and has this "
+				       "version of Holdfast",
+				       node);
+		if (*found.obstacle)
+			s->request.not_reserved_because = message_format(
+				"%s cannot reserve %s (%s)", node, request->device, found.obstacle);
+		else if (!found.possible)
+			service_refuse(s,
+				       "nothing was changed, because %s cannot use %s: %s. Correct "
+				       "that, and repeat this command",
+				       node, request->device, found.error);
+	}
+	if (*s->request.not_reserved_because)
+		service_make_plan(s, "add-service");
+}
+
+void service_print_reservation(const struct service *s, FILE *out)
+{
+	if (*s->request.not_reserved_because)
+		text_printf(out, "Its disk gets no reservation, because %s.\n",
+			    s->request.not_reserved_because);
+	else if (s->plan.new_disk.present)
+		text_printf(out, "%s will be reserved, so that only the owner can write to it.\n",
+			    s->plan.new_disk.device);
+}
 
 /* Returns the directories whose files must have the same owners on all nodes, or NULL. */
 static json_t *get_moving_paths(const struct service *s)

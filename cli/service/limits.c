@@ -7,7 +7,7 @@
 #include <string.h>
 
 /* Takes each key from the first node that has it. A node with version 0.10.0 reports none. */
-static struct profile read_limits(const struct service *s, const char *unit)
+struct profile service_read_profile(const struct service *s, const char *unit)
 {
 	struct profile found = message_empty(profile);
 	const char *node;
@@ -22,6 +22,10 @@ static struct profile read_limits(const struct service *s, const char *unit)
 			found.unsynced = there.unsynced;
 		if (!*found.mount_options)
 			found.mount_options = there.mount_options;
+		if (!*found.durability)
+			found.durability = there.durability;
+		found.data = found.data ?: there.data;
+		found.data_command = found.data_command ?: there.data_command;
 	}
 	return found;
 }
@@ -29,16 +33,17 @@ static struct profile read_limits(const struct service *s, const char *unit)
 void service_choose_mount_options(struct service *s)
 {
 	each_item (entry, s->resolved.units) {
-		const char *wanted = read_limits(s, entry->unit).mount_options;
+		const char *wanted = service_read_profile(s, entry->unit).mount_options;
 		const char *others = s->request.mount_options;
 
-		if (*wanted && strcmp(wanted, others) != 0)
+		if (*wanted && strcmp(wanted, others) != 0 &&
+		    !service_has_mount_option(others, wanted))
 			s->request.mount_options =
 				message_format("%s%s%s", others, *others ? "," : "", wanted);
 	}
 }
 
-static bool has_option(const char *options, const char *option)
+bool service_has_mount_option(const char *options, const char *option)
 {
 	_cleanup_free_ char *copy = strdup(options);
 
@@ -55,7 +60,9 @@ static void print_missing_options(const struct planned_disk *disk, const char *u
 	_cleanup_free_ char *copy = strdup(wanted);
 
 	for (char *rest = copy, *option; (option = strsep(&rest, ","));)
-		if (*option && !has_option(disk->options, option))
+		/* durability.c decides whether the service can do without the option sync. */
+		if (*option && strcmp(option, "sync") != 0 &&
+		    !service_has_mount_option(disk->options, option))
 			text_printf(
 				out,
 				"%s needs the mount option %s for its data. If they are on "
@@ -66,7 +73,6 @@ static void print_missing_options(const struct planned_disk *disk, const char *u
 
 void service_print_limits(const struct service *s, FILE *out)
 {
-	bool has_storage = json_array_size(s->plan.mount_points);
 	bool adds_storage = s->plan.new_disk.present || s->request.replicas.n;
 
 	if (adds_storage && *s->request.mount_options)
@@ -74,14 +80,12 @@ void service_print_limits(const struct service *s, FILE *out)
 			    s->request.mount_options);
 	each_item (entry, s->resolved.units) {
 		const char *unit = entry->unit;
-		const struct profile found = read_limits(s, unit);
+		const struct profile found = service_read_profile(s, unit);
 
 		if (!adds_storage)
 			each_item (disk, s->plan.disks)
 				print_missing_options(disk, unit, found.mount_options, out);
 		if (*found.limits)
 			text_printf(out, "Limits of %s: %s\n", unit, found.limits);
-		if (*found.unsynced && has_storage)
-			text_printf(out, "In a power cut: %s\n", found.unsynced);
 	}
 }

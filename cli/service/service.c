@@ -207,7 +207,9 @@ static void print_plan(const struct service *s, FILE *out)
 	service_print_data(s, out);
 	if (s->migration)
 		service_print_migration(s, out);
+	service_print_reservation(s, out);
 	service_print_limits(s, out);
+	service_print_accepted_risks(s, out);
 	if (s->joins_group && !s->plan.is_protected)
 		text_printf(
 			out,
@@ -246,6 +248,7 @@ static void read_add_options(struct service *s, const struct cli_args *args)
 
 	s->mount_point = cli_option_value(args, "mount-point");
 	s->declines_restart = cli_has_option(args, "no-restart");
+	s->accepts_data_loss = cli_has_option(args, "accept-data-loss");
 	s->timeout_us = cli_option_duration_us(s->cli, args, "timeout", START_TIMEOUT_US);
 	if (s->mount_point && !disk)
 		cli_usage_error(s->cli, "--mount-point needs --disk");
@@ -322,6 +325,7 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 		plan_in_manual_mode(&s, args);
 	if (s.plan.only_accepts)
 		return accept_local_directories(&s, cli_has_option(args, "dry-run"));
+	service_choose_reservation(&s);
 	if (s.migration) {
 		service_plan_migration(&s, args);
 		service_make_plan(&s, "add-service"); /* now with the directories */
@@ -343,6 +347,7 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 	service_make_compatible_plan(&s, "add-service"); /* now with these keys */
 	service_check_declined_restart(&s);
 	validate_plan(&s);
+	service_check_durability(&s);
 	offer_protection(&s, args);
 	print_plan(&s, out);
 	preparations = service_print_preparations(&s, out);

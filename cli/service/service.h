@@ -50,6 +50,8 @@ struct service {
 	struct health_check check; /* the protocol and port of --check, if present */
 	bool unchecked;		   /* --check none */
 	bool local_data;	   /* --local-data without directories */
+	bool accepts_data_loss;
+	json_t *risks; /* the lines that name what --accept-data-loss has accepted */
 
 	struct migration *migration;	    /* NULL unless data move to a disk or volume */
 	struct service_volume_list volumes; /* that earlier commands have created for it */
@@ -186,14 +188,26 @@ void service_accept_local_directories(const struct service *s);
 
 /* ---- disk.c ---- */
 
+/* Plans again if a node cannot reserve the new disk. Exits if a node cannot tell (E38). */
+void service_choose_reservation(struct service *s);
+void service_print_reservation(const struct service *s, FILE *out);
 /*
  * Reports in s->problems the files that the disk would hide, and the accounts whose IDs differ. For
  * data that still need a disk, it only prints those accounts.
  */
 void service_check_disk(struct service *s);
 
+/* ---- durability.c ---- */
+
+/* Exits if a takeover could lose acknowledged writes, unless that is accepted. Sets s->risks. */
+void service_check_durability(struct service *s);
+void service_print_accepted_risks(const struct service *s, FILE *out);
+
 /* ---- limits.c ---- */
 
+/* Returns the keys of the unit's profile that concern its storage and its limits. */
+struct profile service_read_profile(const struct service *s, const char *unit);
+bool service_has_mount_option(const char *options, const char *option);
 /* Gives the plan the mount options that the profiles of the units ask for. */
 void service_choose_mount_options(struct service *s);
 /* Prints the limits in those profiles, and the options that a disk of the group lacks. */

@@ -28,6 +28,7 @@ struct service service_new(struct cli *cli)
 				.request = message_empty(plan_request),
 				.plan = message_empty(plan),
 				.data = message_keep(json_array()),
+				.risks = message_keep(json_array()),
 				.used = message_keep(json_array()),
 				.writable = message_keep(json_array())};
 }

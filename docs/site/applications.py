@@ -26,8 +26,8 @@ here. An argument with `VERSION` needs the installed version, as in `php8.2-fpm`
 
 The names and paths are those of Debian. The profiles also have those of RHEL, which are untested.
 
-A failover after a power cut loses what a single server would lose. These servers acknowledge data
-before it is on disk: {unsynced}.
+The command refuses settings that lose [acknowledged writes](service.md#acknowledged-writes). These
+servers can lose some with any settings, and need `--accept-data-loss`: {unsynced}.
 
 A health check shows that the server answers, but not that its back ends work.
 """

@@ -28,7 +28,6 @@ class Application(NamedTuple):
     signal: str = ''  # sends the signal $S to the server, if `systemctl kill` cannot
     has_check: bool = True
     later: tuple = ()  # the further data that the status reports after a client's write
-    unsynced: bool = False  # like the key of a profile: a power cut loses the last record
 
 
 ZONE = r'''
@@ -73,7 +72,6 @@ EXIM = '''sed -i -e "s/^dc_local_interfaces=.*/dc_local_interfaces=''/" \\
 '''
 CUPS = '''sed -i -e 's/^Listen localhost:631/Port 631/' -e 's/^ *Order allow,deny/&\\nAllow all/' \\
     /etc/cups/cupsd.conf
-echo DirtyCleanInterval 0 >>/etc/cups/cupsd.conf; echo SyncOnClose Yes >>/etc/cups/cups-files.conf
 systemctl restart cups; lpadmin -p a -v file:/dev/null; cupsaccept a'''
 KEA = f'''cat >/etc/kea/kea-dhcp4.conf <<END
 {{ "Dhcp4": {{ "interfaces-config": {{ "interfaces": [ "eth0/{FIP}" ] }},
@@ -199,7 +197,6 @@ APPLICATIONS = {
         server_packages=f'wordpress apache2 php{PHP}-fpm',
         units=f'apache2 php{PHP}-fpm mariadb',
         later=('/var/lib/wordpress/wp-content',),
-        unsynced=True,
     ),
     'exim': Application(
         'exim4-daemon-light',

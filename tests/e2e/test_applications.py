@@ -58,7 +58,19 @@ class Service:
         assert tuple(sorted(re.findall(r'(?m)^  (/.*)', output))) == self.app.data, output
         return output
 
+    def apply_remedies(self, options):
+        """Runs the commands that make writes durable. Returns the option that the rest needs."""
+        dry_run = f'{self.command} {options} --dry-run || true'
+        refusal = self.c.run('n1', dry_run)
+        for nodes, lines in re.findall(r'(?m)^\S+ on (n\d(?: and n\d)?):\n((?:  .*\n)+)', refusal):
+            for node in nodes.split(' and '):
+                self.c.run(node, '\n'.join(re.findall(r'(?m)^    (.*)', lines)))
+        is_lossy = '--accept-data-loss' in self.c.run('n1', dry_run)
+        assert is_lossy == ('--disk' in options and 'unsynced' in PROFILES.get(self.name, {}))
+        return ' --accept-data-loss' * is_lossy
+
     def add(self, options=''):
+        options += self.apply_remedies(options)
         output = self.c.run('n1', f'{self.command} {options}')
         print(output)
         assert ('The health check of' in output) == self.app.has_check, output
@@ -78,7 +90,7 @@ class Service:
     def follow(self, commands, options=''):
         """Runs commands that move directories. `options` are for a group without storage."""
         for command in commands:
-            print(self.c.run(self.owner, f'{command} --yes {options}'))
+            print(self.c.run(self.owner, f'{command} --yes --accept-data-loss {options}'))
             options = ''
         self.settle()
 
@@ -214,7 +226,7 @@ def test_application(pair, name):
         c.cut_power(s.owner, f'/var/lib/holdfast-data/{s.group}-disk')
     else:
         c.die(s.owner)
-    if s.app.unsynced or 'unsynced' in PROFILES.get(name, {}):
+    if 'unsynced' in PROFILES.get(name, {}):
         s.records.pop()
     failed, s.owner = s.owner, s.standby()
     c.wait_group(s.owner, s.group, current=[s.owner])

@@ -368,14 +368,14 @@ def test_isolated_service_on_a_reserved_disk(use_cluster):
     c.run('n1', 'mkfs.ext4 -q /dev/mapper/data')
     c.install_unit(f'ExecStartPre=/bin/sh -c "hostname >>/srv/starts"\nExecStart={SERVER} 8080')
     add = f'{ADD} --disk /dev/mapper/data --mount-point /srv --isolate'
+    c.refuses(add, '(?i)reservation')  # a loop device has none
+    c.emulate_reservations()
     c.run('n1', 'systemctl start app')
     c.refuses(add, 'runs here without the disk')
     c.run('n1', 'systemctl stop app')
     c.refuses(add, 'would hide the files in /srv, such as starts')
     c.run('n1', 'rm /srv/starts')
-    c.refuses(add, '(?i)reservation')  # a loop device has none
 
-    c.emulate_reservations()
     assert 'the kernel blocks' in c.run('n1', f'{add} {CHECK}')
     c.run('n1', f'grep "progress_timeout = .10m" {CONFIG}')
     old = c.group('n3', 'app')['current']

@@ -24,8 +24,9 @@ WITNESS = 3
 DATABASE = '10.77.0.201'
 DISK = '/dev/disk/by-id/virtio-data'
 GUIDE = pathlib.Path(HERE, '../../docs/volumes.md').read_text(encoding='utf-8')
-ADD_DATABASE = re.search('(holdfast service add mariadb .*) --empty-disk', GUIDE)[1] + ' --yes'
-ADD_DATABASE = ADD_DATABASE.replace('10.0.0.100', DATABASE)
+ADD_DATABASE = re.search('(holdfast service add mariadb .*) --empty-disk', GUIDE)[1]
+# The MyISAM table shows what a takeover loses.
+ADD_DATABASE = ADD_DATABASE.replace('10.0.0.100', DATABASE) + ' --yes --accept-data-loss'
 # The lab has no DNS server. The host cache would also block a client after many aborted connects.
 PREPARE = """set -e
 sed -i 's/^bind-address.*/bind-address = *\\nskip-name-resolve/' \

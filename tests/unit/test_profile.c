@@ -37,6 +37,8 @@ TEST(errors_name_the_line_and_the_key)
 		{UNITS "rhel = { rhel = { }; };", "2: rhel must be a group at the top level"},
 		{UNITS "rhel = {\ncheck = { port = 0; expect = \"a\"; }; };",
 		 "3: port must be a number from 1 to 65535"},
+		{UNITS "durability = \"../a.sh\";",
+		 "2: durability must be the name of a file in the directory of the profile"},
 		{UNITS "advice = 1;", "2: advice must be a string in UTF-8"},
 		{UNITS "check = { port = 1; };",
 		 "2: check must be a group with one of the keys protocol, expect and command"},

@@ -64,6 +64,7 @@ static json_t *run_tool(const char *subcommand, const char *text, const char *fi
 #define WITH_WATCHDOG WITH_WITNESS "agent = { watchdog = { device = \"/dev/watchdog\"; }; };\n"
 #define ADDRESS	      "'address': '10.0.0.100/24'"
 #define DISK	      "'disk': '/dev/disk/by-id/wwn-1', 'mount_point': '/srv/data'"
+#define PLAIN_DISK    DISK ", 'not_reserved_because': 'it has no reservations'"
 #define BINDS	      "'disk': '/dev/disk/by-id/wwn-1', 'binds': ['/var/lib/a-b', '/srv/c']"
 
 /* Returns the planned configuration, or the name and the message of the error. */
@@ -197,7 +198,7 @@ TEST(directories_are_bound_from_one_volume_once_it_exists)
 TEST(service_with_data_waits_for_a_paused_node_even_if_it_cannot_be_parked)
 {
 	const char *plain = plan("add-service", WITH_WITNESS, ADDRESS ", 'isolate': true");
-	const char *disk = plan("add-service", WITH_WATCHDOG, ADDRESS ", " DISK);
+	const char *disk = plan("add-service", WITH_WATCHDOG, ADDRESS ", " PLAIN_DISK);
 
 	assert_has(COMPLETE(plain, "'has_data': true"), "failover_delay = \"3s\";");
 	assert_has(COMPLETE(plain, "'has_data': true"), "park_timeout = \"1m\";");
@@ -301,11 +302,19 @@ TEST(service_is_isolated_unasked_only_if_its_group_can_then_be_parked)
 	assert_has(add_second_service(ADDRESS ", " NO_RESTART),
 		   "unit = \"b.service\"; " BEST_EFFORT);
 	assert_has(add_second_service(ADDRESS ", " DECLINED), "unit = \"b.service\";\n");
-	assert_lacks(plan("add-service", WITH_WATCHDOG, ADDRESS ", " DISK), "isolat");
+	assert_lacks(plan("add-service", WITH_WATCHDOG, ADDRESS ", " PLAIN_DISK), "isolat");
+	assert_has(plan("add-service", WITH_WATCHDOG, ADDRESS ", " DISK), BEST_EFFORT);
 	assert_has(plan("add-service", WITH_WATCHDOG, ADDRESS ", 'binds': [], " NO_RESTART),
 		   BEST_EFFORT);
 	assert_has(plan("add-service", WITH_FENCING(", " FENCED_NODE("3")), ADDRESS), BEST_EFFORT);
 	assert_has(plan("add-service", WITH_FENCING(""), ADDRESS), "unit = \"" UNIT "\";\n");
+}
+
+TEST(disk_is_reserved_with_every_protection_unless_a_node_cannot_reserve_it)
+{
+	assert_has(plan("add-service", WITH_WATCHDOG, ADDRESS ", " DISK), "reservation = true;");
+	assert_has(plan("add-service", WITH_FENCING(""), ADDRESS ", " DISK), "reservation = true;");
+	assert_lacks(plan("add-service", WITH_WATCHDOG, ADDRESS ", " PLAIN_DISK), "reservation");
 }
 
 TEST(service_that_joins_a_reserved_disk_is_isolated_in_addition_to_its_watchdog)

@@ -118,7 +118,9 @@ FAKE(void, service_make_plan)(struct service *s, const char *subcommand)
 	(void)json_object_update(plan, parse_json(cluster.plan ?: "{}"));
 	(void)json_object_set_new(plan, "text", json_string(subcommand));
 	s->plan = message_decode(plan, plan);
-	log_action("plan %s%s%s%s%s", subcommand, in->read_only_shares ? " read_only_shares" : "",
+	log_action("plan %s%s%s%s%s%s", subcommand,
+		   *in->not_reserved_because ? " not_reserved" : "",
+		   in->read_only_shares ? " read_only_shares" : "",
 		   in->local_data ? " local_data" : "",
 		   *in->not_isolated_because
 			   ? format_text(" not_isolated_because %s", in->not_isolated_because)
@@ -207,6 +209,61 @@ TEST(isolation_is_chosen_without_a_question)
 	cluster = (struct cluster){.plan = "{'needs_isolation': true}"};
 	assert_lacks(run(ADD " --no-isolate", CLI_FAILED, "watchdog=true"), "apply");
 	assert_has(run(ADD, CLI_OK, ""), "apply add-service");
+}
+
+#define ADD_DISK       ADD " --yes --disk /dev/a --mount-point /srv"
+#define NEW_DISK       "{'mount_points': ['/srv'], 'new_disk': {'device': '/dev/a'}"
+#define RESERVES(node) "'" node " test-reservation': {'possible': true}"
+
+TEST(disk_is_reserved_only_if_every_node_can_reserve_it)
+{
+	cluster = (struct cluster){.plan = NEW_DISK ", 'reservation': {'device': '/dev/a'}}"};
+	cluster.outputs = "{" RESERVES("n1") ", " RESERVES("n2") "}";
+	assert_lacks(run(ADD_DISK " --dry-run", CLI_OK, ""), "not_reserved");
+	cluster.outputs = "{" RESERVES("n1") ", 'n2 test-reservation': {'obstacle': 'no SCSI'}}";
+	assert_has(run(ADD_DISK " --dry-run", CLI_OK, ""), "not_reserved");
+	cluster.outputs = "{" RESERVES("n1") ", 'n2 test-reservation': {'error': 'no answer'}}";
+	assert_lacks(run(ADD_DISK, CLI_FAILED, "n2 cannot use /dev/a"), "apply");
+	cluster.outputs = "{" RESERVES("n1") ", 'n2 test-reservation': null}";
+	assert_lacks(run(ADD_DISK, CLI_FAILED, "n2 is online"), "apply");
+}
+
+#define HAS_SCRIPT "'n1 describe-profile': {'durability': '/a.sh'}"
+
+TEST(service_that_would_lose_writes_needs_consent)
+{
+	static const char *const outputs[] = {
+		"{" HAS_SCRIPT ", 'n2 test-durability': {'lines': ['It does not sync.', '  fix']}}",
+		"{" HAS_SCRIPT ", 'n2 test-durability': null}",
+		"{'n2 describe-profile': {'unsynced': 'It never syncs.'}}",
+	};
+
+	EACH (output, outputs) {
+		cluster = (struct cluster){.plan = NEW_DISK "}", .outputs = *output};
+		assert_lacks(run(ADD_DISK, CLI_FAILED, "--accept-data-loss"), "apply");
+		(void)run(ADD_DISK " --dry-run --accept-data-loss", CLI_OK, "");
+		cluster.plan = NULL;
+		(void)run(ADD " --dry-run", CLI_OK, "");
+	}
+	cluster =
+		(struct cluster){.plan = NEW_DISK "}",
+				 .outputs = "{" HAS_SCRIPT ", 'n1 test-durability': "
+					    "{'lines': ['It starts empty.'], 'mandatory': true}}"};
+	assert_lacks(run(ADD_DISK " --accept-data-loss", CLI_FAILED, "It starts empty"), "apply");
+}
+
+TEST(file_server_needs_the_option_sync_on_the_disk_of_its_group)
+{
+	static const char plan[] =
+		"{'mount_points': ['/srv'], 'disks': [{'resource': 'd', 'options': '%s'}]}";
+
+	cluster = (struct cluster){
+		.plan = format_text(plan, "nodev"),
+		.outputs = "{'n1 describe-profile': {'mount_options': 'sync', 'data': ['/srv']}}"};
+	(void)run(ADD " --dry-run", CLI_FAILED, "holdfast set resource:d options=nodev,sync");
+	(void)run(ADD " --dry-run --local-data=/srv", CLI_OK, "");
+	cluster.plan = format_text(plan, "sync,nodev");
+	(void)run(ADD " --dry-run", CLI_OK, "");
 }
 
 TEST(yes_does_not_choose_a_clone)

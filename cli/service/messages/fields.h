@@ -24,7 +24,7 @@ FIELD(health_check, STRINGS, command)
 FIELD(health_check, TEXT, user)
 END
 
-/* The keys of holdfast-profile(5) that programs read. "describe-profile" returns the last three. */
+/* The keys of holdfast-profile(5) that programs read. "describe-profile" returns a few of them. */
 MESSAGE(profile)
 FIELD(profile, STRINGS, units)
 FIELD(profile, STRINGS, data)
@@ -41,6 +41,8 @@ FIELD(profile, TEXT, advice)
 FIELD(profile, TEXT, limits)
 FIELD(profile, TEXT, unsynced)
 FIELD(profile, TEXT, mount_options)
+FIELD(profile, TEXT, durability) /* the full path of the script */
+FIELD(profile, TEXT, durability_user)
 END
 
 /* Docker and Podman have chosen these keys. */
@@ -238,6 +240,29 @@ MESSAGE(disk_search)
 FIELD(disk_search, FLAG, found)
 END
 
+/* "test-reservation" */
+MESSAGE(reservation_request)
+FIELD(reservation_request, TEXT, device)
+FIELD(reservation_request, TEXT, cluster)
+FIELD(reservation_request, TEXT, foreign_devices) /* that other nodes use, one on each line */
+END
+
+MESSAGE(reservation_report)
+FIELD(reservation_report, FLAG, possible)
+FIELD(reservation_report, TEXT, obstacle) /* which no repair of the node would remove */
+FIELD(reservation_report, TEXT, error) /* otherwise, why the test has failed */
+END
+
+/* "test-durability" */
+MESSAGE(durability_request)
+FIELD(durability_request, TEXT, data) /* "here", "elsewhere" or "unmounted" */
+END
+
+MESSAGE(durability_report)
+FIELD(durability_report, STRINGS, lines) /* the risks, each followed by its indented commands */
+FIELD(durability_report, FLAG, mandatory) /* --accept-data-loss does not cover them. */
+END
+
 /* "rehearse" */
 MESSAGE(rehearsal_report)
 FIELD(rehearsal_report, TEXT, obstacle) /* why the unit would not start with its files, or "" */
@@ -371,6 +396,7 @@ LIST(plan_request, service_unit, units)
 FIELD(plan_request, TEXT, address)
 FIELD(plan_request, TEXT, disk)
 FIELD(plan_request, TEXT, mount_point)
+FIELD(plan_request, TEXT, not_reserved_because) /* why `disk` gets no reservation */
 FIELD(plan_request, TEXT, url) /* of --check */
 FIELD(plan_request, FLAG, isolate)
 FIELD(plan_request, FLAG, clone)
@@ -439,6 +465,7 @@ FIELD(plan, STRINGS, mount_points) /* of the group, including the new ones */
 FIELD(plan, STRINGS, foreign_mount_points) /* of the other groups */
 LIST(plan, planned_disk, disks) /* that the group has already */
 NESTED(plan, planned_disk, new_disk)
+NESTED(plan, reservation_request, reservation) /* with `new_disk`: what each node must test */
 FIELD(plan, TEXT, volume_group)
 FIELD(plan, TEXT, thin_pool)
 FIELD(plan, FLAG, is_protected) /* The cluster runs the service already, and its data will move. */

@@ -128,6 +128,16 @@ json_t *application_resolve_accounts(const json_t *accounts);
  */
 bool application_search_disk(const char *mount_point, const char *device, const json_t *files);
 
+/* Asks the disk whether it can be reserved (E38). */
+struct reservation_report application_test_reservation(const struct reservation_request *request);
+
+/* ---- durability.c ---- */
+
+/* Runs the profile's script, which finds the settings that lose acknowledged writes. */
+struct durability_report application_test_durability(const char *unit,
+						     const struct profile *profile,
+						     const struct durability_request *request);
+
 /* ---- container.c ---- */
 
 /* Returns whether the unit's ExecStart= itself starts containers with Docker, Podman or Compose. */

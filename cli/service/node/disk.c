@@ -1,6 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Finds the files that a shared disk would hide, and the accounts that must match between nodes. */
+/*
+ * Finds out whether a shared disk can be reserved, which files it would hide, and which accounts
+ * must match between nodes.
+ */
 #include "cli/service/node/migrate.h"
+#include "include/ipc/disk.h"
+#include "include/proc.h"
+#include "lib/util/program.h"
 #include "lib/util/time.h"
 
 #include <errno.h>
@@ -19,6 +25,7 @@
 #define SAMPLE_NAME_MAX	 200
 #define ACCOUNTS_MAX	 200
 #define MOUNT_TIMEOUT_US (30 * USEC_PER_SEC)
+#define SCSI_TIMEOUT_US	 (30 * USEC_PER_SEC)
 /* Any directory that exists will do, because only this process sees the mount. */
 #define VIEW "/tmp"
 
@@ -146,4 +153,30 @@ bool application_search_disk(const char *mount_point, const char *device, const 
 	if (!mounted)
 		(void)umount2(VIEW, 0);
 	return found;
+}
+
+struct reservation_report application_test_reservation(const struct reservation_request *request)
+{
+	char path[PATH_MAX], printed[1024], reason[PROC_TEXT_SIZE];
+	const char *argv[] = {path,
+			      "reservable",
+			      message_format("device=%s", request->device),
+			      message_format("cluster=%s", request->cluster),
+			      message_format("others=%s", request->foreign_devices),
+			      NULL};
+	const struct proc_program program = {.argv = (char *const *)(uintptr_t)argv,
+					     .timeout_us = SCSI_TIMEOUT_US,
+					     .dies_with_parent = true};
+	struct proc_output output = {.data = printed, .size = sizeof printed};
+	struct proc_result end;
+
+	if (program_find_executable(DISK_PROGRAM, path) < 0)
+		return (struct reservation_report){.error = DISK_PROGRAM " is missing"};
+	end = proc_run_and_wait(&program, &output);
+	if (proc_succeeded(&end))
+		return (struct reservation_report){.possible = true};
+	proc_find_failure_reason(printed, output.n, DISK_REASON, reason);
+	if (end.outcome == PROC_EXITED && end.code == DISK_UNRESERVABLE)
+		return (struct reservation_report){.obstacle = message_keep_text(reason)};
+	return (struct reservation_report){.error = message_keep_text(*reason ? reason : end.text)};
 }

@@ -290,7 +290,7 @@ static void print_bind(const struct service *s, size_t i, FILE *out)
 }
 
 /* Ends each resource with SEPARATOR. */
-static void print_storage(const struct service *s, bool reserved, FILE *out)
+static void print_storage(const struct service *s, FILE *out)
 {
 	if (*s->in.disk) {
 		confwrite_print(out,
@@ -298,9 +298,10 @@ static void print_storage(const struct service *s, bool reserved, FILE *out)
 				"mount_point = \"%s\";",
 				s->disk_name, s->in.disk, s->in.mount_point);
 		print_mount_options(s, out);
-		/* The lease filter does not stop the kernel's writes to the disk (E5). */
-		confwrite_print(out,
-				reserved ? " reservation = true; }" SEPARATOR : " }" SEPARATOR);
+		/* Neither the lease filter nor a paused watchdog stops the kernel (E38). */
+		if (!*s->in.not_reserved_because)
+			confwrite_print(out, " reservation = true;");
+		confwrite_print(out, " }" SEPARATOR);
 	}
 	each_item (replica, get_replicas(s))
 		print_replica(s, replica, out);
@@ -394,7 +395,7 @@ static void print_resources(const struct service *s, enum mode mode, FILE *out)
 			confwrite_print(out, " depends = \"%s" SERVICE_MAIN_SUFFIX "\";", s->name);
 		confwrite_print(out, " },\n\t\t");
 	}
-	print_storage(s, mode == MODE_ISOLATE, out);
+	print_storage(s, out);
 	each_item (unit, s->in.units) {
 		if (unit != s->in.units.items)
 			confwrite_print(out, ",\n\t\t");
@@ -586,6 +587,16 @@ static void describe_storage(const struct service *s, const struct config *confi
 		else if (!disk_is_on_volume(r->priv))
 			plan->new_disk = describe_disk(r);
 	}
+	if (plan->new_disk.present) {
+		_cleanup_free_ char *foreign =
+			check_alloc(disk_list_foreign_devices(config, group));
+
+		plan->reservation = (struct reservation_request){
+			.present = true,
+			.device = plan->new_disk.device,
+			.cluster = message_keep_text(config->cluster_name),
+			.foreign_devices = message_keep_text(foreign)};
+	}
 	each_item (replica, s->in.replicas)
 		strings_add(plan->mount_points, replica->directory);
 	strings_add_all(plan->mount_points, s->in.binds);
@@ -636,12 +647,24 @@ static bool try_text(struct service *s, const char *text, struct plan *ret)
 	return true;
 }
 
+static _Noreturn void refuse_plan(const struct service *s)
+{
+	if (*s->in.not_reserved_because && s->config->takeover == TAKEOVER_LEASE &&
+	    !s->config->watchdog.device)
+		refuse("NotChanged",
+		       "nothing was changed, because isolation protects only a disk that is "
+		       "reserved, and %s. Virtual machines need fencing. On physical machines, "
+		       "run: holdfast set cluster watchdog=true",
+		       s->in.not_reserved_because);
+	refuse("NotChanged", "%s", s->errmsg);
+}
+
 static struct plan plan_text(struct service *s, const char *text)
 {
 	struct plan plan;
 
 	if (!try_text(s, text, &plan))
-		refuse("NotChanged", "%s", s->errmsg);
+		refuse_plan(s);
 	return plan;
 }
 
@@ -718,7 +741,7 @@ static struct plan plan_mode(struct service *s, enum mode mode)
 	struct plan plan;
 
 	if (!try_mode(s, mode, &plan))
-		refuse("NotChanged", "%s", s->errmsg);
+		refuse_plan(s);
 	return plan;
 }
 
@@ -823,7 +846,7 @@ static char *add_storage_to_text(const struct service *s, const struct resource_
 	size_t size;
 	FILE *out = check_alloc(open_memstream(&resources, &size));
 
-	print_storage(s, unit->isolated && !unit->best_effort_isolation, out);
+	print_storage(s, out);
 	(void)check_alloc(fclose(out) == 0 ? resources : NULL);
 	resources[size - strlen(SEPARATOR)] = '\0';
 	return config_text_add_entry(s->in.text, s->config->groups[unit->group].name, "resources",
@@ -891,7 +914,7 @@ static struct plan plan_acceptance(struct service *s, const struct resource_conf
 
 /*
  * Replaces the watchdog by isolation if that spares the cluster the wait for watchdogs. A shared
- * disk would need a reservation, which its storage may lack, and a running instance a restart.
+ * disk may lose its reservation (E7), and a running instance would need a restart.
  */
 static bool prefer_isolation(struct service *s, struct plan *plan)
 {

@@ -16,7 +16,7 @@
 
 #define LOCAL_PROFILES "/etc/holdfast/profiles"
 
-enum kind { TEXT, PORT, PROTOCOL, DIALOG_TEXT, NAMES, PATHS, COMMAND, CHECK, VARIANT };
+enum kind { TEXT, FILE_NAME, PORT, PROTOCOL, DIALOG_TEXT, NAMES, PATHS, COMMAND, CHECK, VARIANT };
 
 struct profile_key {
 	const char *name;
@@ -37,6 +37,8 @@ static const struct profile_key profile_keys[] = {
 	{"unsynced", TEXT},
 	{"limits", TEXT},
 	{"mount_options", TEXT},
+	{"durability", FILE_NAME},
+	{"durability_user", TEXT},
 	{"configuration", PATHS},
 	{"not_configuration", PATHS},
 	{"packages", NAMES},
@@ -51,6 +53,7 @@ static const struct profile_key check_keys[] = {
 };
 static const char *const expectations[] = {
 	[TEXT] = "a string in UTF-8",
+	[FILE_NAME] = "the name of a file in the directory of the profile",
 	[PORT] = "a number from 1 to 65535",
 	[PROTOCOL] = "a protocol that holdfast.conf(5) lists",
 	[DIALOG_TEXT] = "a string with two hexadecimal digits after each %",
@@ -87,6 +90,8 @@ static json_t *parse_value(const config_setting_t *setting, enum kind kind)
 	switch (kind) {
 	case TEXT:
 		return json_string(text);
+	case FILE_NAME:
+		return text && *text && !strchr(text, '/') ? json_string(text) : NULL;
 	case PORT:
 		return number >= 1 && number <= UINT16_MAX ? json_integer(number) : NULL;
 	case PROTOCOL:
@@ -176,6 +181,27 @@ static void require_root_ownership(char *path)
 	}
 }
 
+static bool is_local_profile(const char *path)
+{
+	return strncmp(path, LOCAL_PROFILES, strlen(LOCAL_PROFILES)) == 0;
+}
+
+/* Replaces the name of the script by its path, which its remedies may show. */
+static void locate_script(json_t *profile, const char *path)
+{
+	const char *name = json_string_value(json_object_get(profile, "durability"));
+	char script[2 * PATH_MAX], real[PATH_MAX];
+
+	if (!name)
+		return;
+	(void)snprintf(script, sizeof script, "%.*s%s", (int)(basename(path) - path), path, name);
+	if (!realpath(script, real))
+		step_fail("%s: %s", script, strerror(errno));
+	if (is_local_profile(path))
+		require_root_ownership(script);
+	(void)json_object_set_new(profile, "durability", status_string_to_json(real));
+}
+
 static json_t *read_profile_file(const char *path)
 {
 	_cleanup_free_ char *text = NULL, *copy = check_alloc(strdup(path));
@@ -184,7 +210,7 @@ static json_t *read_profile_file(const char *path)
 	size_t n;
 	int r;
 
-	if (strncmp(path, LOCAL_PROFILES, strlen(LOCAL_PROFILES)) == 0)
+	if (is_local_profile(path))
 		require_root_ownership(copy);
 	r = file_load(path, PROFILE_SIZE_MAX + 1, &text, &n, NULL);
 	if (r < 0)
@@ -194,6 +220,7 @@ static json_t *read_profile_file(const char *path)
 		step_fail("%s:%s", path, errmsg);
 	if (distribution_is_rhel())
 		(void)json_object_update(profile, json_object_get(profile, "rhel"));
+	locate_script(profile, path);
 	return profile;
 }
 

@@ -210,7 +210,26 @@ static json_t *describe_profile(const struct step_call *call)
 	const struct profile profile = profile_find(call->unit, false);
 
 	return message_json(profile, .limits = profile.limits, .unsynced = profile.unsynced,
-			    .mount_options = profile.mount_options);
+			    .mount_options = profile.mount_options, .data = profile.data,
+			    .data_command = profile.data_command, .durability = profile.durability);
+}
+
+static json_t *test_durability(const struct step_call *call)
+{
+	const struct durability_request request = message_decode(durability_request, call->input);
+	const struct profile profile = profile_find(call->unit, false);
+	const struct durability_report report =
+		application_test_durability(call->unit, &profile, &request);
+
+	return message_encode(durability_report, &report);
+}
+
+static json_t *test_reservation(const struct step_call *call)
+{
+	const struct reservation_request request = message_decode(reservation_request, call->input);
+	const struct reservation_report report = application_test_reservation(&request);
+
+	return message_encode(reservation_report, &report);
 }
 
 static json_t *resolve_units(const struct step_call *call)
@@ -340,6 +359,8 @@ static json_t *run_step(const struct step_call *call, const json_t *parameters)
 		{"survey-files", survey_files},
 		{"resolve-accounts", resolve_accounts},
 		{"search-disk", search_disk},
+		{"test-reservation", test_reservation},
+		{"test-durability", test_durability},
 		{"journal", read_journal},
 		{"settle", settle_unit},
 		{"describe-timer", describe_timer},

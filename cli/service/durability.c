@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/*
+ * `holdfast service add`: finds the acknowledged writes that a takeover would lose. The next owner
+ * gets only what has reached the storage, even if the former owner was merely paused.
+ */
+#include "cli/service/service.h"
+#include "cli/text.h"
+
+#include <fnmatch.h>
+
+#define COMMAND_INDENT	 4
+#define ACCEPTANCE	 ". To accept the loss, add --accept-data-loss"
+#define add_risk(s, ...) strings_append((s)->risks, message_format(__VA_ARGS__))
+
+static bool keeps_data_on_each_node(const struct service *s, const struct profile *profile)
+{
+	const char *path, *pattern;
+
+	each_string (path, s->request.local_directories)
+		each_string (pattern, profile->data)
+			if (fnmatch(pattern, path, 0) == 0)
+				return true;
+	return s->local_data;
+}
+
+/* A unit that only joins a group with storage may have nothing there. */
+static bool uses_storage(const struct service *s, const struct profile *profile)
+{
+	return s->migration || s->plan.new_disk.present ||
+	       ((profile->data || profile->data_command) && !keeps_data_on_each_node(s, profile));
+}
+
+/* ---- the settings of the application ---- */
+
+/* Says whether the script on `node` sees the data that the service will use. */
+static const char *locate_data(const struct service *s, const char *node)
+{
+	const struct migration *m = s->migration;
+	const char *holder = m ? m->nodes[m->source] : s->running_on;
+
+	if (s->mount_point)
+		holder = NULL;
+	each_item (instance, s->instances)
+		if (instance->mounted)
+			holder = instance->node;
+	if (!holder || service_has_moved_data(s))
+		return "unmounted";
+	return strcmp(holder, node) == 0 ? "here" : "elsewhere";
+}
+
+static struct durability_report test_node(const struct service *s, const char *node,
+					  const char *unit)
+{
+	json_t *input = message_json(durability_request, .data = locate_data(s, node));
+	struct durability_report report = message_decode(
+		durability_report, service_try_step(s, node, unit, "test-durability", input));
+
+	if (!report.present)
+		report.lines = message_keep(json_pack(
+			"[s]", "Its settings are unknown, because the node has not tested "
+			       "them. Upgrade Holdfast there."));
+	return report;
+}
+
+/* Returns whether a finding must be corrected. Nodes with the same findings share a heading. */
+static bool add_risks_of_settings(struct service *s, const char *unit)
+{
+	struct durability_report reports[NODES_MAX] = {0};
+	const size_t n = json_array_size(s->plan.nodes);
+	const char *node, *line;
+	bool mandatory = false;
+
+	each_string (node, s->plan.nodes)
+		reports[node_i] = test_node(s, node, unit);
+	for (size_t i = 0; i < n; i++) {
+		const char *names = strings_get(s->plan.nodes, i);
+
+		mandatory |= reports[i].mandatory;
+		if (!json_array_size(reports[i].lines))
+			continue;
+		for (size_t k = i + 1; k < n; k++) {
+			if (!json_equal(reports[i].lines, reports[k].lines))
+				continue;
+			names = message_format("%s and %s", names, strings_get(s->plan.nodes, k));
+			reports[k].lines = NULL;
+		}
+		add_risk(s, "%s on %s:", unit, names);
+		each_string (line, reports[i].lines)
+			add_risk(s, "  %s", line);
+	}
+	return mandatory;
+}
+
+/* ---- the file system ---- */
+
+/* The plan gives a new disk or volume its options. Other services may use an existing one. */
+static void add_risks_of_disks(struct service *s, const char *unit)
+{
+	const struct migration *m = s->migration;
+
+	if (s->plan.new_disk.present || s->request.replicas.n)
+		return;
+	each_item (disk, s->plan.disks) {
+		if (service_has_mount_option(disk->options, "sync") ||
+		    (m && strcmp(m->device ?: "", disk->device) != 0))
+			continue;
+		add_risk(s, "%s on resource %s:", unit, disk->resource);
+		add_risk(s,
+			 "  It acknowledges writes before they are on disk, unless the file system "
+			 "has the option sync. To set it:");
+		/* An option with a value may be a passphrase. */
+		if (strchr(disk->options, '='))
+			add_risk(s, "    holdfast config edit");
+		else
+			add_risk(s, "    holdfast set resource:%s options=%s%ssync", disk->resource,
+				 disk->options, *disk->options ? "," : "");
+	}
+}
+
+/* ---- the decision ---- */
+
+static void print_risks(const struct service *s, FILE *out)
+{
+	const char *line;
+
+	each_string (line, s->risks)
+		text_printf(out, "%s\n", line);
+}
+
+static const char *describe_way_out(const struct service *s, bool mandatory)
+{
+	const char *line;
+
+	each_string (line, s->risks)
+		if (strspn(line, " ") >= COMMAND_INDENT)
+			return message_format("Run the commands above as root on those nodes, and "
+					      "repeat this command%s",
+					      mandatory ? "" : ACCEPTANCE);
+	return "To accept that, add --accept-data-loss";
+}
+
+void service_check_durability(struct service *s)
+{
+	bool mandatory = false;
+
+	if (!json_array_size(s->plan.mount_points))
+		return;
+	each_item (entry, s->resolved.units) {
+		const struct profile profile = service_read_profile(s, entry->unit);
+
+		if (!uses_storage(s, &profile))
+			continue;
+		if (*profile.durability)
+			mandatory |= add_risks_of_settings(s, entry->unit);
+		if (service_has_mount_option(profile.mount_options, "sync"))
+			add_risks_of_disks(s, entry->unit);
+		if (!*profile.unsynced)
+			continue;
+		add_risk(s, "%s, with any settings:", entry->unit);
+		add_risk(s, "  %s", profile.unsynced);
+	}
+	if (!json_array_size(s->risks) || (s->accepts_data_loss && !mandatory))
+		return;
+	print_risks(s, s->cli->err);
+	if (s->declines_restart)
+		fputs("Restart the service after a change of its settings.\n", s->cli->err);
+	cli_fail_exit(s->cli, CLI_FAILED, "DataLoss",
+		      "nothing was changed, because a takeover could lose data of %s. %s", s->unit,
+		      describe_way_out(s, mandatory));
+}
+
+void service_print_accepted_risks(const struct service *s, FILE *out)
+{
+	if (json_array_size(s->risks))
+		fputs("A takeover can lose acknowledged writes (--accept-data-loss):\n", out);
+	print_risks(s, out);
+}
