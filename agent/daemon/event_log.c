@@ -233,6 +233,7 @@ int event_log_init(struct event_log *r)
 			    .next = get_next_event_to_sync,
 			    .prepare_copy = prepare_event_for_peer,
 			    .append = append_peer_event},
+		.cipher = &r->cipher,
 		.send = send_event_message,
 		.userdata = r,
 	};

@@ -17,6 +17,7 @@ struct event_log {
 	struct notify *notify;
 	struct hb_udp *lan;
 	struct event_sync *sync;    /* replicates events to the peers */
+	struct event_cipher cipher; /* for events that quote a program; the caller sets the keys */
 	struct event_filter filter; /* selects local events that are not replicated */
 	uint64_t local_number;	    /* origin_number of the newest local event */
 	uint64_t incarnation;	    /* this node's incarnation, stamped on new events */

@@ -318,6 +318,7 @@ void modules_reload_config(struct agent *agent)
 
 void modules_set_keys(struct agent *agent, const struct hb_keys *keys)
 {
+	event_cipher_set_keys(&agent->event_log.cipher, keys);
 	for (size_t i = 0; i < N_MODULES; i++)
 		if (module_table[i].set_keys)
 			module_table[i].set_keys(agent, keys);

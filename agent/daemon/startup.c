@@ -184,6 +184,7 @@ static int start_cluster_transports(struct agent *agent)
 	r = agent_load_keys(config->key_file, &lan->keys);
 	if (r < 0)
 		return r;
+	event_cipher_set_keys(&agent->event_log.cipher, &lan->keys);
 	r = hb_udp_new(lan, &agent->lan, error);
 	if (r < 0)
 		log_err("%s", error[0] ? error : strerror(-r));

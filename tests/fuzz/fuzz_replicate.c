@@ -70,6 +70,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 			    .next = fake_journal_next,
 			    .prepare_copy = fake_journal_export,
 			    .append = check_appended_record},
+		.cipher = &(const struct event_cipher){.n = HB_KEYS_MAX},
 		.send = check_sent_message,
 	};
 	ha_time now = {USEC_PER_SEC};

@@ -7,22 +7,26 @@
 #include "lib/store/internal.h"
 
 #include "include/hb.h"
+#include "lib/util/quote.h"
 #include "tests/unit/test.h"
 
 #include <endian.h>
 #include <errno.h>
 #include <string.h>
 
-#define N	    4
-#define RECORDS_MAX 4096
-#define FLIGHT_MAX  4096
-#define STEP_US	    10000
+#define N		 4
+#define RECORDS_MAX	 4096
+#define FLIGHT_MAX	 4096
+#define STEP_US		 10000
+#define FORMAT_ENCRYPTED 4
+#define OUTPUT		 "password-in-the-output"
 
 struct node {
 	struct event_sync *re;
 	struct cluster_sim *sim;
 	uint8_t id;
 	bool down;
+	struct event_cipher cipher;  /* Without keys, the node is like one of version 0.11.0. */
 	size_t n, capacity, dropped; /* models the store's ring as a list with a start index */
 	struct event_record records[RECORDS_MAX];
 };
@@ -37,6 +41,7 @@ struct cluster_sim {
 	ha_time now;
 	uint64_t random;
 	unsigned int loss_percent;
+	bool keeps_order;
 	uint64_t sent_bytes, sent_messages;
 	size_t n_in_flight;
 	struct packet *in_flight;
@@ -104,6 +109,7 @@ static void send_lossy(void *userdata, uint8_t peer, const void *data, size_t n)
 	struct packet *p;
 
 	assert_true(n <= HB_EVENT_MSG_MAX);
+	assert_null(memmem(data, n, OUTPUT, strlen(OUTPUT)));
 	w->sent_bytes += n;
 	w->sent_messages++;
 	if (node->down || random_below(w, 100) < w->loss_percent)
@@ -125,6 +131,7 @@ static void start_node(struct cluster_sim *w, uint8_t id, size_t capacity)
 			    .next = journal_next,
 			    .prepare_copy = journal_prepare_send,
 			    .append = journal_append},
+		.cipher = &node->cipher,
 		.send = send_lossy,
 		.userdata = node,
 	};
@@ -193,7 +200,7 @@ static void deliver_packets(struct cluster_sim *w)
 	memcpy(now, w->in_flight, n * sizeof *now);
 	w->n_in_flight = 0;
 	for (size_t i = 0; i < n; i++) { /* randomly reorder some packets */
-		if (random_below(w, 20) != 0)
+		if (w->keeps_order || random_below(w, 20) != 0)
 			continue;
 		size_t k = random_below(w, (unsigned int)n);
 		struct packet p = now[i];
@@ -204,11 +211,12 @@ static void deliver_packets(struct cluster_sim *w)
 	for (size_t i = 0; i < n; i++) {
 		struct node *to = &w->nodes[now[i].to];
 		unsigned int times = w->loss_percent && random_below(w, 10) == 0 ? 2 : 1;
+		bool is_unreadable = now[i].data[0] == FORMAT_ENCRYPTED && to->cipher.n == 0;
 
 		for (unsigned int t = 0; t < times && !to->down; t++)
 			assert_int_equal(event_sync_receive(to->re, now[i].from, now[i].data,
 							    now[i].n, w->now),
-					 0);
+					 is_unreadable ? -EBADMSG : 0);
 	}
 }
 
@@ -606,4 +614,29 @@ TEST(work_per_iteration_is_bounded)
 	/* Each record sent costs a binary search of the ring and a scan of one or two blocks. */
 	assert_in_range(max_records_scanned(8192), 1, 3000);
 	assert_in_range(max_records_scanned(1 << 18), 1, 3000);
+}
+
+/* Node 1 has the same key, node 2 is further in a key rotation, and node 3 cannot decrypt. */
+TEST(output_of_a_program_travels_only_encrypted)
+{
+	static const char text[] = "failed: " QUOTE_OPEN OUTPUT QUOTE_CLOSE;
+	const struct hb_keys old = {.n = 1, .key = {{1}}}, both = {.n = 2, .key = {{2}, {1}}};
+	struct cluster_sim *w = sim_new(0, RECORDS_MAX);
+
+	w->keeps_order = true;
+	event_cipher_set_keys(&w->nodes[0].cipher, &old);
+	event_cipher_set_keys(&w->nodes[1].cipher, &old);
+	event_cipher_set_keys(&w->nodes[2].cipher, &both);
+	for (unsigned int i = 0; i < 40; i++) {
+		emit_event(w, 0, i);
+		strcpy(w->nodes[0].records[i].event.text, text);
+	}
+	run_sim_for(w, 2 * USEC_PER_SEC);
+	for (uint8_t id = 1; id < N; id++) {
+		assert_int_equal(w->nodes[id].n, 40);
+		for (size_t i = 0; i < 40; i++)
+			assert_string_equal(w->nodes[id].records[i].event.text,
+					    id < 3 ? text : "failed: " QUOTE_HIDDEN);
+	}
+	sim_free(w);
 }

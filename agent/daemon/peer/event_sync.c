@@ -5,11 +5,17 @@
  */
 #include "agent/daemon/peer/event_sync.h"
 
+#include "lib/util/quote.h"
+
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define FORMAT_PLAIN		1 /* only received; version 0.10.0 sends both formats */
 #define FORMAT_PACKED		2 /* with run-length encoding of zeros */
+#define FORMAT_ENCRYPTED	4 /* has a message of FORMAT_PACKED inside; 3 is a fencing report */
+#define ENCRYPTION_BYTES	(1 + EVENT_CIPHER_OVERHEAD)
 #define RECORDS_HEADER_BYTES	12
 #define NUMBER_MAX		(UINT64_MAX / 2)
 #define STUCK_PERIODS		3
@@ -82,7 +88,8 @@ int event_sync_new(const struct event_sync_config *config, ha_time now, struct e
 
 	if (config->n_nodes == 0 || config->n_nodes > NODES_MAX ||
 	    config->message_max > SYNC_MESSAGE_MAX ||
-	    config->message_max < 2 * (RECORDS_HEADER_BYTES + EVENT_RECORD_BYTES))
+	    config->message_max <
+		    2 * (RECORDS_HEADER_BYTES + EVENT_RECORD_BYTES) + ENCRYPTION_BYTES)
 		return -EINVAL;
 	re = calloc(1, sizeof *re);
 	if (!re)
@@ -210,15 +217,77 @@ static size_t packed_record_size(const struct event_record *record)
 	return (size_t)(w.at - out);
 }
 
-static void send_sync_message(struct event_sync *re, uint8_t peer, struct sync_message *b)
+static size_t pack_sync_message(struct sync_message *b, uint8_t out[static SYNC_MESSAGE_MAX])
 {
-	uint8_t plain[SYNC_MESSAGE_MAX], out[SYNC_MESSAGE_MAX];
-	struct codec p = codec_writer(plain, sizeof plain), w = codec_writer(out, sizeof out);
+	uint8_t plain[SYNC_MESSAGE_MAX];
+	struct codec p = codec_writer(plain, sizeof plain), w = codec_writer(out, SYNC_MESSAGE_MAX);
 
 	serialize_sync_message(&p, b);
 	codec_put_u8(&w, FORMAT_PACKED);
 	compress_zero_runs(&w, plain, (size_t)(p.at - plain));
-	re->config.send(re->config.userdata, peer, out, (size_t)(w.at - out));
+	return (size_t)(w.at - out);
+}
+
+static void send_sync_message(struct event_sync *re, uint8_t peer, struct sync_message *b)
+{
+	uint8_t out[SYNC_MESSAGE_MAX];
+
+	re->config.send(re->config.userdata, peer, out, pack_sync_message(b, out));
+}
+
+static void send_encrypted_message(struct event_sync *re, uint8_t peer, struct sync_message *b)
+{
+	uint8_t packed[SYNC_MESSAGE_MAX], out[SYNC_MESSAGE_MAX + ENCRYPTION_BYTES];
+	ssize_t n = event_cipher_encrypt(re->config.cipher, packed, pack_sync_message(b, packed),
+					 out + 1);
+
+	out[0] = FORMAT_ENCRYPTED;
+	if (n >= 0)
+		re->config.send(re->config.userdata, peer, out, (size_t)n + 1);
+}
+
+static bool quotes_a_program(const struct event_record *record)
+{
+	return strstr(record->event.text, QUOTE_OPEN);
+}
+
+static struct event_record hide_program_output(struct event_record record)
+{
+	_cleanup_free_ char *text = quote_hide_in_text(record.event.text);
+
+	memset(record.event.text, 0, sizeof record.event.text);
+	(void)snprintf(record.event.text, sizeof record.event.text, "%s", text ?: QUOTE_HIDDEN);
+	quote_clean_text(record.event.text, sizeof record.event.text);
+	return record;
+}
+
+/* Returns the space that a record needs in the larger of the messages of send_records(). */
+static size_t sent_record_size(const struct event_record *record)
+{
+	struct event_record hidden;
+
+	if (!quotes_a_program(record))
+		return packed_record_size(record);
+	hidden = hide_program_output(*record);
+	return MAX(packed_record_size(record), packed_record_size(&hidden));
+}
+
+/*
+ * The output of a program may contain anything, so it travels only encrypted (BK10). The same
+ * records follow without it, for a peer of version 0.11.0. Any other peer drops them as duplicates.
+ */
+static void send_records(struct event_sync *re, uint8_t peer, struct sync_message *b)
+{
+	bool has_output = false;
+
+	for (uint8_t i = 0; i < b->n; i++)
+		has_output |= quotes_a_program(&b->record[i]);
+	if (has_output && re->config.cipher)
+		send_encrypted_message(re, peer, b);
+	for (uint8_t i = 0; i < b->n; i++)
+		if (quotes_a_program(&b->record[i]))
+			b->record[i] = hide_program_output(b->record[i]);
+	send_sync_message(re, peer, b);
 }
 
 static bool parse_sync_message(const void *data, size_t n, struct sync_message *ret)
@@ -235,6 +304,20 @@ static bool parse_sync_message(const void *data, size_t n, struct sync_message *
 	}
 	serialize_sync_message(&r, ret);
 	return !r.failed && (format == FORMAT_PACKED || format == FORMAT_PLAIN);
+}
+
+static bool decrypt_and_parse_message(const struct event_sync *re, const uint8_t *data, size_t n,
+				      struct sync_message *ret)
+{
+	uint8_t packed[SYNC_MESSAGE_MAX];
+	ssize_t length;
+
+	if (n == 0 || data[0] != FORMAT_ENCRYPTED)
+		return parse_sync_message(data, n, ret);
+	if (!re->config.cipher || n > sizeof packed)
+		return false;
+	length = event_cipher_decrypt(re->config.cipher, data + 1, n - 1, packed);
+	return length >= 0 && parse_sync_message(packed, (size_t)length, ret);
 }
 
 /* ---- receiving ---- */
@@ -304,7 +387,7 @@ int event_sync_receive(struct event_sync *re, uint8_t peer, const void *data, si
 
 	if (peer >= re->config.n_nodes || peer == re->config.self)
 		return -EBADMSG;
-	if (!parse_sync_message(data, n, &b) ||
+	if (!decrypt_and_parse_message(re, data, n, &b) ||
 	    (b.kind == SYNC_RECORDS && b.origin >= re->config.n_nodes))
 		return -EBADMSG;
 	if (b.kind == SYNC_GOSSIP)
@@ -336,7 +419,7 @@ static bool send_missing_records(struct event_sync *re, uint8_t peer, uint8_t or
 	uint64_t *sent = &re->peers[peer].sent[origin];
 	struct sync_message b = {.kind = SYNC_RECORDS, .origin = origin, .after = *sent};
 	/* reserve twice the header size, because packing may enlarge the header */
-	size_t space = re->config.message_max - 2 * RECORDS_HEADER_BYTES;
+	size_t space = re->config.message_max - 2 * RECORDS_HEADER_BYTES - ENCRYPTION_BYTES;
 	const struct event_record *record;
 
 	while (b.n < RECORDS_PER_MESSAGE_MAX &&
@@ -345,7 +428,7 @@ static bool send_missing_records(struct event_sync *re, uint8_t peer, uint8_t or
 
 		b.record[b.n] = *record;
 		storage->prepare_copy(re->config.userdata, &b.record[b.n]);
-		bytes = packed_record_size(&b.record[b.n]);
+		bytes = sent_record_size(&b.record[b.n]);
 		if (bytes > space)
 			break;
 		space -= bytes;
@@ -355,7 +438,7 @@ static bool send_missing_records(struct event_sync *re, uint8_t peer, uint8_t or
 	if (b.n == 0)
 		return false;
 	re->peers[peer].sent_at = now;
-	send_sync_message(re, peer, &b);
+	send_records(re, peer, &b);
 	return true;
 }
 

@@ -11,6 +11,7 @@
  * agent/daemon/peer/event_sync.c its content.
  */
 
+#include "agent/daemon/peer/event_cipher.h"
 #include "include/store.h"
 
 #include <stdbool.h>
@@ -57,6 +58,8 @@ struct event_sync_config {
 	uint8_t self, n_nodes;
 	size_t message_max; /* maximum size of a message in bytes, HB_EVENT_MSG_MAX */
 	struct event_sync_storage storage;
+	/* Belongs to the caller. If it is NULL, the output of programs does not reach the peers. */
+	const struct event_cipher *cipher;
 	void (*send)(void *userdata, uint8_t peer, const void *data, size_t n);
 	void *userdata; /* passed to all callbacks */
 };
