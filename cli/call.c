@@ -5,6 +5,7 @@
 #include "cli/text.h"
 #include "include/status.h"
 #include "lib/util/cleanup.h"
+#include "lib/util/secret.h"
 
 #include <errno.h>
 #include <string.h>
@@ -378,8 +379,7 @@ void cli_read_pairing_key(struct cli *cli, const struct cli_args *args, char ret
 		*ret = '\0';
 	if (*path)
 		(void)fclose(f);
-	ret[strcspn(ret, "\r\n")] = '\0';
-	if (!*ret)
+	if (secret_keep_first_line(ret, strlen(ret)) <= 0)
 		cli_fail_exit(cli, CLI_USAGE, "NoKey", "no key was given");
 }
 

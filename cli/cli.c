@@ -258,6 +258,12 @@ uint64_t cli_option_number(struct cli *cli, const struct cli_args *args, const c
 	return value;
 }
 
+static void refuse_ambiguous_duration(struct cli *cli, const char *name, const char *text)
+{
+	if (parse_explain_ambiguity(text))
+		cli_usage_error(cli, "--%s: '%s': %s", name, text, parse_explain_ambiguity(text));
+}
+
 uint64_t cli_option_duration_us(struct cli *cli, const struct cli_args *args, const char *name,
 				uint64_t default_us)
 {
@@ -267,8 +273,10 @@ uint64_t cli_option_duration_us(struct cli *cli, const struct cli_args *args, co
 
 	if (!text)
 		return default_us;
-	snprintf(with_unit, sizeof(with_unit), "%ss", text);
-	if (parse_duration_us(text, &us) < 0 && parse_duration_us(with_unit, &us) < 0)
+	refuse_ambiguous_duration(cli, name, text);
+	snprintf(with_unit, sizeof(with_unit), "%s%s", text,
+		 text[strspn(text, "0123456789. ")] ? "" : "s");
+	if (parse_duration_us(with_unit, &us) < 0)
 		cli_usage_error(cli, "--%s: '%s' is not a duration, such as 30s, 500ms or 2m", name,
 				text);
 	if (us == 0)
@@ -288,6 +296,7 @@ int64_t cli_option_wall_us(struct cli *cli, const struct cli_args *args, const c
 
 	if (!text)
 		return 0;
+	refuse_ambiguous_duration(cli, name, text + (*text == '-'));
 	if (parse_duration_us(text + (*text == '-'), &us) >= 0)
 		return us < now_us ? (int64_t)(now_us - us) : 1;
 	for (size_t i = 0; i < sizeof formats / sizeof *formats && localtime_r(&now, &tm); i++) {

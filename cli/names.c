@@ -3,12 +3,16 @@
  * Lets the name of a service stand for its group, resource, monitor or volume in every command, and
  * finds the nearest name for an unknown one (docs/design/settings.md).
  */
+#include "cli/names.h"
+
 #include "cli/call.h"
 #include "cli/text.h"
 #include "include/status.h"
 #include "lib/util/distance.h"
+#include "lib/util/node_match.h"
 #include "lib/util/time.h"
 
+#include <errno.h>
 #include <string.h>
 
 /* A command that is urgent must not wait long for a daemon that is slow to report. */
@@ -27,6 +31,7 @@ static const struct name_kind {
 	{"VOLUME", {"volumes"}, "volumes"},
 	{"DATABASE", {"databases"}, NULL},
 	{"NODE", {"nodes"}, NULL},
+	{"NODES", {"nodes"}, NULL},
 	{"SERVICE", {"services"}, NULL},
 	{"OBJECT", {"groups", "nodes", "resources", "monitors"}, "group"},
 };
@@ -75,6 +80,22 @@ static const char *suggest_name(const json_t *status, const char *placeholder, c
 	return *nearest.name ? strdup(nearest.name) : NULL;
 }
 
+const char *cli_match_node(struct cli *cli, const json_t *reply, const char *typed)
+{
+	const json_t *nodes = field_get_array(reply, "nodes");
+	struct node_match match = {.typed = typed};
+	int n;
+
+	for (size_t i = 0; typed && i < json_array_size(nodes); i++)
+		node_match_offer(&match, field_get_string(json_array_get(nodes, i), "name"),
+				 (int)i);
+	n = node_match_get(&match);
+	if (n == -ENOTUNIQ)
+		cli_fail_exit(cli, CLI_FAILED, "NoSuchNode",
+			      "'%s': " NODE_MATCH_AMBIGUOUS ", as in: holdfast node list", typed);
+	return n < 0 ? typed : field_get_string(json_array_get(nodes, (size_t)n), "name");
+}
+
 /* Returns the name that the command must use. */
 static const char *resolve_name(struct resolver *r, const struct name_kind *kind, const char *name)
 {
@@ -85,6 +106,8 @@ static const char *resolve_name(struct resolver *r, const struct name_kind *kind
 	if (!r->has_asked)
 		r->status = call_get_status_with_services(&quiet, QUERY_TIMEOUT_US);
 	r->has_asked = true;
+	if (strcmp(kind->lists[0], "nodes") == 0)
+		name = cli_match_node(r->cli, r->status, name);
 	for (const char *const *list = kind->lists; *list; list++)
 		if (field_find_by_name(r->status, *list, name))
 			return name;

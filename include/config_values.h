@@ -16,6 +16,8 @@
 _must_check_ int config_load_validated_text(const char *text, struct config **ret,
 					    struct config_report *report);
 
+/* `role` is an enum token_role. */
+const char *config_token_role_to_string(uint8_t role);
 /*
  * Returns `text` with the managed part of `config`, less its API tokens. The caller frees the
  * result; NULL if out of memory.

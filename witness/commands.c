@@ -6,6 +6,7 @@
 #include "witness/commands.h"
 
 #include "lib/util/file.h"
+#include "lib/util/lines.h"
 #include "lib/util/log.h"
 #include "witness/control.h"
 
@@ -73,6 +74,7 @@ static enum witness_exit read_ticket(const char *path, struct witness_ticket *re
 	}
 	if (r < 0)
 		return witness_command_fail(r, "cannot read the ticket from %s", path);
+	n = lines_normalize(text, n, LONE_CR_ENDS_LINE);
 	r = witness_decode_ticket(text, n, ret);
 	explicit_bzero(text, n);
 	if (r == -EINVAL)

@@ -2,6 +2,7 @@
 /* Reads the parameters of a request. An invalid one fails the request. */
 #include "agent/manager/request.h"
 
+#include "include/config_node_names.h"
 #include "lib/status/object_types.h"
 
 const json_t *param_get(const struct request_context *req, const char *name)
@@ -51,7 +52,7 @@ uint16_t param_required_object(const struct request_context *req, const char *na
 	const char *text = param_required_string(req, name);
 	/* a volume can be specified by name or by ID */
 	int i = section == CONFIG_VOLUME ? config_find_volume(req->config, text)
-					 : config_find_object(req->config, section, text);
+					 : config_match_object(req->config, section, text);
 
 	if (i < 0)
 		fail_exit_no_such_object(kind, text);

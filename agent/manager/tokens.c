@@ -2,6 +2,7 @@
 /* API tokens, whose hashes are in the managed configuration (docs/design/delegation.md). */
 #include "agent/manager/config_job.h"
 
+#include "include/config_values.h"
 #include "lib/util/api_token.h"
 #include "lib/util/clock.h"
 #include "lib/util/digest.h"
@@ -13,9 +14,6 @@
 #include <sys/random.h>
 
 #define LIFETIME_MAX_DAYS 3650
-
-/* The names of enum token_role. */
-static const char *const roles[] = {"view", "operate", "configure"};
 
 /* The token that this process adds. An edit may run several times. */
 static struct token_config new_token;
@@ -40,16 +38,18 @@ static void edit_add_token(struct config_job *, struct config *config)
 
 static uint8_t read_role(const struct request_context *req)
 {
-	for (size_t role = 0; role < sizeof roles / sizeof *roles; role++)
-		if (strcmp(param_required_string(req, "role"), roles[role]) == 0)
-			return (uint8_t)role;
+	const char *typed = param_required_string(req, "role");
+
+	for (uint8_t role = 0; role <= TOKEN_CONFIGURE; role++)
+		if (strcasecmp(typed, config_token_role_to_string(role)) == 0)
+			return role;
 	fail_exit("bad-value", "the role must be view, operate or configure");
 }
 
 static json_t *token_to_json(const struct token_config *token)
 {
 	return status_json(
-		token, .name = token->name, .role = roles[token->role],
+		token, .name = token->name, .role = config_token_role_to_string(token->role),
 		.created_wall_us = token->created_s ? token->created_s * USEC_PER_SEC : STATUS_NONE,
 		.expires_wall_us = token->expires_s * USEC_PER_SEC,
 		.expired = clock_wall_us() / USEC_PER_SEC >= token->expires_s, .hash = token->hash);

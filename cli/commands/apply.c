@@ -54,7 +54,9 @@ static char *read_config_file(struct cli *cli, const char *path)
 		cli_fail_exit(cli, CLI_FAILED, "NoFile", "%s: %s", path, strerror(-r));
 	if (memchr(text, '\0', n))
 		cli_fail_exit(cli, CLI_FAILED, "NoText",
-			      "%s is not a text file: it contains a NUL byte", path);
+			      "%s is not a text file: it contains a NUL byte. Save it as UTF-8",
+			      path);
+	n = conftext_normalize(text, n);
 	if (find_invalid_utf8_line(text, n))
 		cli_fail_exit(cli, CLI_FAILED, "NoText", "%s:%u: this line is not UTF-8", path,
 			      find_invalid_utf8_line(text, n));

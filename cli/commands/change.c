@@ -6,6 +6,7 @@
 #include "cli/commands/change.h"
 
 #include "cli/call.h"
+#include "cli/names.h"
 #include "cli/text.h"
 #include "cli/tool.h"
 #include "include/cluster.h"
@@ -126,8 +127,8 @@ enum cli_exit confirm_unless_yes(struct cli *cli, const struct cli_args *args, c
 static void confirm_disruptive_change(struct cli *cli, const struct cli_args *args)
 {
 	const struct change *change = args->userdata;
-	const char *server = args->arg[0];
 	const json_t *status = call_get_status(cli);
+	const char *server = cli_match_node(cli, status, args->arg[0]);
 
 	if (server && !field_find_by_name(status, "nodes", server))
 		return; /* The agent will report the unknown node. */

@@ -3,6 +3,7 @@
 #include "cli/call.h"
 #include "cli/commands/change.h"
 #include "cli/render/render.h"
+#include "cli/names.h"
 #include "cli/text.h"
 #include "lib/util/clock.h"
 
@@ -16,17 +17,22 @@
 /* ---- status ---- */
 
 /*
- * Fetches the fencing status of all nodes. If `name` is not NULL, exits with an error unless a node
- * of that name exists.
+ * Returns the name that the fencing status has for a node, or NULL if `typed` is NULL. Exits with an
+ * error if there is no such node.
  */
-static json_t *fetch_fence_status(struct cli *cli, const char *name)
+static const char *require_node(struct cli *cli, const json_t *fencing, const char *typed)
 {
-	json_t *fencing = call_read_only_method(cli, "FenceStatus");
+	const char *name = cli_match_node(cli, fencing, typed);
 
 	if (name && !field_find_by_name(fencing, "nodes", name))
 		cli_fail_exit(cli, CLI_FAILED, "NoSuchNode",
 			      "there is no node '%s'. To list them: holdfast node list", name);
-	return fencing;
+	return name;
+}
+
+static json_t *fetch_fence_status(struct cli *cli)
+{
+	return call_read_only_method(cli, "FenceStatus");
 }
 
 /* Returns whether the node is being fenced, or fencing it has failed or may not work. */
@@ -41,10 +47,10 @@ static bool has_fencing_problem(const json_t *row)
 
 static enum cli_exit show_fence_status(struct cli *cli, const struct cli_args *args)
 {
-	const char *name = args->arg[0];
 	const struct render render = {
 		.out = cli->out, .color = cli->color, .long_names = cli_has_option(args, "long")};
-	json_t *fencing = fetch_fence_status(cli, name);
+	json_t *fencing = fetch_fence_status(cli);
+	const char *name = require_node(cli, fencing, args->arg[0]);
 	enum cli_exit code = CLI_OK;
 	const json_t *row;
 
@@ -192,7 +198,7 @@ static enum cli_exit run_fence_command_on_named_node(struct cli *cli, const stru
  */
 static enum cli_exit test_fence_devices_of_all_nodes(struct cli *cli, const struct cli_args *args)
 {
-	json_t *fencing = fetch_fence_status(cli, NULL), *results = json_array();
+	json_t *fencing = fetch_fence_status(cli), *results = json_array();
 	struct cli nonfatal = cli_copy_nonfatal(cli);
 	enum cli_exit code = CLI_OK, one;
 	const json_t *row;
@@ -238,8 +244,9 @@ static void print_fence_devices(struct cli *cli, const json_t *target)
 static void confirm_fence_command(struct cli *cli, const struct cli_args *args)
 {
 	const struct fence_command *command = args->userdata;
-	const char *server = args->arg[0];
-	const json_t *target = field_find_by_name(fetch_fence_status(cli, server), "nodes", server);
+	const json_t *fencing = fetch_fence_status(cli);
+	const char *server = require_node(cli, fencing, args->arg[0]);
+	const json_t *target = field_find_by_name(fencing, "nodes", server);
 	const json_t *status = call_get_status(cli);
 
 	text_printf(cli->err, "  node %s will be %s immediately, without stopping its services\n",
@@ -313,9 +320,9 @@ static _Noreturn void print_power_off_checklist_and_exit(struct cli *cli, const 
 
 enum cli_exit cli_fence_confirm_node_off(struct cli *cli, const struct cli_args *args)
 {
-	const char *server = args->arg[0];
-	bool alive = field_get_bool(
-		field_find_by_name(fetch_fence_status(cli, NULL), "nodes", server), "alive");
+	const json_t *fencing = fetch_fence_status(cli);
+	const char *server = cli_match_node(cli, fencing, args->arg[0]);
+	bool alive = field_get_bool(field_find_by_name(fencing, "nodes", server), "alive");
 	const json_t *reply;
 
 	if (alive) /* Show the administrator any evidence that the node is still on. */

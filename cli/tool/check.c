@@ -164,11 +164,10 @@ static int load_without_host_checks(const char *path, struct config **ret,
 				    struct config_report *report)
 {
 	_cleanup_free_ char *text = NULL;
-	mode_t mode;
-	size_t size;
-	int r = file_load_input(path, CONFIG_FILE_MAX + 1, &text, &size, &mode);
+	int r;
 
 	memset(report, 0, sizeof *report);
+	r = config_text_load_input(path, &text, &(mode_t){0}, report);
 	return r < 0 ? r : config_load_text(path, text, ret, report);
 }
 

@@ -23,10 +23,12 @@ int fence_check_path_permissions(const char *path, bool secret, char ret_path[FE
 	return r < 0 ? fence_set_error(error, true, "%s", errmsg) : 0;
 }
 
-/* Returns arena space for FENCE_SECRET_MAX bytes, a line end and a NUL, or NULL if it is full. */
+#define SECRET_INPUT_MAX (FENCE_SECRET_MAX + 6) /* with a byte order mark, CRLF and one more byte */
+
+/* Returns arena space for SECRET_INPUT_MAX bytes and a NUL, or NULL if it is full. */
 static char *get_secret_buffer(struct secret_arena *arena)
 {
-	if (arena->size - arena->used < FENCE_SECRET_MAX + 3)
+	if (arena->size - arena->used < SECRET_INPUT_MAX + 1)
 		return NULL;
 	return arena->data + arena->used;
 }
@@ -36,17 +38,17 @@ static int store_secret_value(struct fence_args *args, struct secret_arena *aren
 {
 	char *text = arena->data + arena->used;
 	const char *name = args->params[i]->name;
+	int length;
 
-	if (n > FENCE_SECRET_MAX + 1)
+	text[n] = '\0';
+	length = secret_keep_first_line(text, n);
+	if (length < 0)
+		return fence_set_error(error, true, "%s has a NUL byte. Save it as UTF-8", name);
+	if (length > FENCE_SECRET_MAX)
 		return fence_set_error(error, true, "%s is longer than %d bytes", name,
 				       FENCE_SECRET_MAX);
-	if (n > 0 && text[n - 1] == '\n')
-		n--;
-	text[n] = '\0';
-	if (strlen(text) != n || strchr(text, '\n'))
-		return fence_set_error(error, true, "%s must be a single line", name);
 	args->values[i] = text;
-	arena->used += n + 1;
+	arena->used += (size_t)length + 1;
 	return 0;
 }
 
@@ -66,7 +68,7 @@ static int load_secret_from_file(struct fence_args *args, struct secret_arena *a
 	fd = open(real, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
 	if (fd < 0)
 		return fence_set_error(error, true, "%.200s: %s", path, strerror(errno));
-	n = file_read(fd, text, FENCE_SECRET_MAX + 2);
+	n = file_read(fd, text, SECRET_INPUT_MAX);
 	if (n < 0)
 		return fence_set_error(error, true, "%.200s: %s", path, strerror((int)-n));
 	return store_secret_value(args, arena, i, (size_t)n, error);
@@ -78,8 +80,8 @@ static int load_secret_from_script(struct fence_args *args, struct secret_arena 
 	char real[FENCE_PATH_SIZE];
 	struct proc_output output = {.inherit_stderr = true,
 				     .data = get_secret_buffer(arena),
-				     .size = FENCE_SECRET_MAX + 2,
-				     .max_total = FENCE_SECRET_MAX + 2};
+				     .size = SECRET_INPUT_MAX,
+				     .max_total = SECRET_INPUT_MAX};
 	const struct proc_program program = {
 		.argv = (char *[]){real, NULL},
 		.timeout_us = fence_args_get_duration_us(args, "login_timeout"),

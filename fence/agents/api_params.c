@@ -2,6 +2,7 @@
 /* The parameters of a fence agent: their tables, parsing and validation. */
 #include "fence/agents/api_internal.h"
 
+#include "lib/util/lines.h"
 #include "lib/util/parse.h"
 
 #include <assert.h>
@@ -146,44 +147,22 @@ bool fence_args_is_set(const struct fence_args *args, const char *name)
 	return args->values[i] != NULL;
 }
 
-/*
- * Parses a boolean in the spellings that the package fence-agents accepts. Returns -EINVAL for any
- * other text.
- */
-static int parse_boolean(const char *s, bool *ret_flag)
-{
-	static const char *const yes[] = {"1", "yes", "on", "true"};
-	static const char *const no[] = {"0", "no", "off", "false"};
-
-	for (size_t i = 0; i < FENCE_LENGTH(yes); i++) {
-		if (strcasecmp(s, yes[i]) == 0 || strcasecmp(s, no[i]) == 0) {
-			*ret_flag = strcasecmp(s, yes[i]) == 0;
-			return 0;
-		}
-	}
-	return -EINVAL;
-}
-
 static int fence_parse_seconds(const char *s, uint64_t *ret_us)
 {
-	char text[24]; /* the digits followed by a unit, as parse_duration_us() expects */
-	size_t n = strlen(s);
+	char text[32];
 
-	/* accept a unit, as in "20s", which is common in Pacemaker configurations */
-	if (n > 0 && s[n - 1] == 's')
-		n--;
-	if (n == 0 || n > 16 || strspn(s, "0123456789.") < n)
+	/* A unit, as in "20s", is optional. It is common in Pacemaker configurations. */
+	if (snprintf(text, sizeof text, "%s%s", s, s[strspn(s, "0123456789.")] ? "" : "s") >=
+	    (int)sizeof text)
 		return -EINVAL;
-	(void)snprintf(text, sizeof text, "%.*ss", (int)n, s);
 	return parse_duration_us(text, ret_us);
 }
 
 bool fence_args_get_bool(const struct fence_args *args, const char *name)
 {
 	const char *s = fence_args_get_string(args, name);
-	bool flag = false;
 
-	return s && parse_boolean(s, &flag) == 0 && flag;
+	return s && parse_boolean(s) > 0;
 }
 
 uint64_t fence_args_get_integer(const struct fence_args *args, const char *name)
@@ -235,7 +214,6 @@ static int check_param_value(const struct fence_param *p, const char *value,
 			     struct fence_error *error)
 {
 	uint64_t v;
-	bool flag;
 
 	switch (p->kind) {
 	case FENCE_KIND_STRING:
@@ -244,7 +222,7 @@ static int check_param_value(const struct fence_param *p, const char *value,
 					       FENCE_SECRET_MAX);
 		return 0;
 	case FENCE_KIND_BOOLEAN:
-		if (parse_boolean(value, &flag) < 0)
+		if (parse_boolean(value) < 0)
 			return fence_set_error(error, true, "%s=%.64s must be yes or no", p->name,
 					       value);
 		return 0;
@@ -372,6 +350,7 @@ int fence_args_parse_stdin(struct fence_args *args, char *text, size_t n, struct
 	if (memchr(text, '\0', n))
 		return fence_set_error(error, true, "the standard input contains a NUL byte");
 	text[n] = '\0';
+	(void)lines_normalize(text, n, LONE_CR_STAYS); /* A value must not begin another line. */
 	while (at) {
 		char *end = strchr(at, '\n');
 		int r;

@@ -4,6 +4,7 @@
 
 #include "include/config_refs.h"
 #include "lib/util/file.h"
+#include "lib/util/lines.h"
 #include "lib/util/hex.h"
 
 #include <glob.h>
@@ -21,8 +22,8 @@ static void add_lines_of_file(struct redactor *redactor, const char *path)
 
 	if (file_load(path, SECRET_FILE_MAX, &text, &n, NULL) < 0)
 		return;
-	for (char *line = strtok_r(text, "\r\n", &rest); line;
-	     line = strtok_r(NULL, "\r\n", &rest)) {
+	n = lines_normalize(text, n, LONE_CR_ENDS_LINE);
+	for (char *line = strtok_r(text, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest)) {
 		size_t length;
 
 		line += strspn(line, " \t");

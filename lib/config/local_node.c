@@ -2,6 +2,7 @@
 /* Identifies the local machine among the configured nodes. */
 #include "lib/config/internal.h"
 #include "include/config_local_node.h"
+#include "include/config_node_names.h"
 
 #include "lib/util/address.h"
 #include "lib/util/hostname.h"
@@ -31,11 +32,13 @@ bool config_has_local_link(const struct node_config *node)
 
 int config_find_local_node(const struct config *config)
 {
-	char name[HOSTNAME_SIZE];
+	char name[HOSTNAME_SIZE] = "";
 	int found = hostname_get_node_name(name) < 0 ? -1 : config_find_node(config, name);
 
 	for (uint8_t n = 0; n < config->n_nodes && found < 0; n++)
 		if (config_has_local_link(&config->nodes[n]))
 			found = n;
+	if (found < 0 && *name)
+		found = config_match_object(config, CONFIG_NODE, name);
 	return found;
 }

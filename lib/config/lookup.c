@@ -101,7 +101,7 @@ static int parse_resource_type(const struct config_slot *slot, const char *text,
 	struct resource_config *resource = slot->object;
 
 	for (size_t i = 0; resource_types[i]; i++) {
-		if (strcmp(resource_types[i]->name, text) != 0)
+		if (strcasecmp(resource_types[i]->name, text) != 0)
 			continue;
 		resource->priv = calloc(1, resource_types[i]->priv_size);
 		if (!resource->priv)
@@ -122,7 +122,7 @@ static int parse_monitor_type(const struct config_slot *slot, const char *text,
 			      struct config_errmsg *errmsg)
 {
 	for (enum monitor_type i = 0; i < MONITOR_TYPE_COUNT_; i++)
-		if (strcmp(config_monitor_types[i].name, text) == 0) {
+		if (strcasecmp(config_monitor_types[i].name, text) == 0) {
 			*(enum monitor_type *)slot->field = i;
 			return 0;
 		}

@@ -37,6 +37,11 @@ char *config_print_managed(const struct config *config)
 	return config_print_with_options(&printer, CONFIG_FILE, config);
 }
 
+const char *config_token_role_to_string(uint8_t role)
+{
+	return config_type_token_role.choices[role];
+}
+
 char *config_text_without_tokens(const char *text, const struct config *config)
 {
 	_cleanup_free_ struct config *copy = malloc(sizeof *copy);
@@ -85,7 +90,7 @@ static bool has_resource_for_volume(const config_setting_t *groups, const char *
 		for (int i = 0; list && i < config_setting_length(list); i++) {
 			const config_setting_t *r = config_setting_get_elem(list, (unsigned int)i);
 
-			if (strcmp(lookup_string_or_empty(r, "type"), "volume") == 0 &&
+			if (strcasecmp(lookup_string_or_empty(r, "type"), "volume") == 0 &&
 			    strcmp(lookup_string_or_empty(r, "volume"), volume) == 0)
 				return true;
 		}

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Maps each section of the file to the location of its objects in struct config. */
 #include "lib/config/internal.h"
+#include "include/config_node_names.h"
 
 #include "include/config.h"
 
@@ -156,6 +157,33 @@ int config_find_object(const struct config *config, enum config_section section,
 int config_find_node_slot(const struct config *config, const char *name)
 {
 	return find_object_by_name(config, CONFIG_NODE, name);
+}
+
+int config_match_node(const struct config *config, const char *typed)
+{
+	struct node_match match = {.typed = typed};
+	int exact = config_find_node_slot(config, typed);
+
+	if (exact >= 0)
+		return exact;
+	for (uint8_t n = 0; n < config->n_nodes; n++)
+		if (!config->nodes[n].removed)
+			node_match_offer(&match, config->nodes[n].name, n);
+	if (node_match_get(&match) != -ENOENT)
+		return node_match_get(&match);
+	for (uint8_t n = 0; n < config->n_nodes; n++)
+		node_match_offer(&match, config->nodes[n].name, n);
+	return node_match_get(&match);
+}
+
+int config_match_object(const struct config *config, enum config_section section, const char *typed)
+{
+	int n;
+
+	if (section != CONFIG_NODE)
+		return config_find_object(config, section, typed);
+	n = config_match_node(config, typed);
+	return n >= 0 && config->nodes[n].removed ? -ENOENT : n;
 }
 
 const struct node_config *config_get_present_node(const struct config *config, size_t i)

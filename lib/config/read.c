@@ -2,8 +2,10 @@
 /* Reads the text of a file and the values of its keys. */
 #include "lib/config/read.h"
 
+#include "lib/config/spelling.h"
 #include "lib/util/conftext.h"
 #include "lib/util/file.h"
+#include "lib/util/parse.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -27,9 +29,13 @@ static int load_text_file(const char *path, bool wait, char **ret_text, mode_t *
 	}
 	assert(text);
 	if (memchr(text, '\0', size)) {
-		config_report_error(report, 0, "this is not a text file: it contains a NUL byte");
+		config_report_error(report, 0,
+				    "this is not a text file: it contains a NUL byte. Save it as "
+				    "UTF-8");
 		return -EINVAL;
 	}
+	if (size <= CONFIG_FILE_MAX) /* A longer text is incomplete, and must still be refused. */
+		(void)conftext_normalize(text, size);
 	*ret_text = TAKE_PTR(text);
 	return 0;
 }
@@ -166,12 +172,17 @@ static int validate_and_parse_text(const struct config_slot *slot, const char *t
 				   struct config_errmsg *errmsg)
 {
 	const struct config_type *type = slot->key->type;
+	char spelling[CONFIG_SPELLING_SIZE];
 
-	if (config_is_valid_text(text, type->any_text) && strlen(text) <= CONFIG_TEXT_MAX)
-		return type->parse(slot, text, errmsg);
-	return config_set_errmsg(
-		errmsg, "must be UTF-8 text without control characters, of at most %d bytes",
-		CONFIG_TEXT_MAX);
+	if (!config_is_valid_text(text, type->any_text) || strlen(text) > CONFIG_TEXT_MAX)
+		return config_set_errmsg(
+			errmsg,
+			"must be UTF-8 text without control characters, of at most %d bytes",
+			CONFIG_TEXT_MAX);
+	text = config_spell_value(type, text, spelling);
+	if (type->kinds == KIND_BOOL && parse_boolean(text) < 0)
+		return config_set_errmsg(errmsg, "must be true or false");
+	return type->parse(slot, text, errmsg);
 }
 
 static void read_scalar_value(const struct config_slot *slot, const char *label, const char *text,
@@ -258,8 +269,11 @@ void config_read_value(const struct config_slot *slot, const char *label,
 {
 	const struct config_key *key = slot->key;
 	enum config_kind kind = get_setting_kind(setting);
+	unsigned int kinds = key->type->kinds;
 	char shown[SHOWN_MAX];
 
+	if (kinds & (KIND_BOOL | KIND_NUMBER)) /* These may stand in quotes. */
+		kinds |= KIND_STRING;
 	format_setting_value(setting, shown);
 	if ((key->type->hidden || key->type == &config_type_command) && kind == KIND_STRING)
 		(void)snprintf(shown, sizeof shown, "(not shown)");
@@ -267,8 +281,7 @@ void config_read_value(const struct config_slot *slot, const char *label,
 	 * Reject a value of the wrong kind. A single string may stand for a list of one element,
 	 * unless the list needs at least two.
 	 */
-	if (!(kind & key->type->kinds) ||
-	    (kind == KIND_GROUP && !config_setting_is_group(setting)) ||
+	if (!(kind & kinds) || (kind == KIND_GROUP && !config_setting_is_group(setting)) ||
 	    (kind == KIND_STRING && (key->type->kinds & KIND_LIST) && key->min > 1))
 		config_report_error(report, config_setting_source_line(setting),
 				    "%s: %s = %s: must be %s", label, key->name, shown,

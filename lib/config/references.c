@@ -5,6 +5,7 @@
  */
 #include "lib/config/internal.h"
 
+#include "include/config_node_names.h"
 #include "lib/util/parse.h"
 
 #include <errno.h>
@@ -67,10 +68,12 @@ static int parse_reference(const struct config_slot *slot, const char *text,
 {
 	enum config_section section = slot->key->type->section;
 	const char *section_name = config_section_to_string(section);
-	int i = config_find_object(slot->config, section, text);
+	int i = config_match_object(slot->config, section, text);
 	const void *found = i < 0 ? NULL : config_get_object(slot->config, section, (size_t)i);
 
-	if (!found && section == CONFIG_NODE && config_find_node_slot(slot->config, text) >= 0)
+	if (i == -ENOTUNIQ)
+		return config_set_errmsg(errmsg, NODE_MATCH_AMBIGUOUS);
+	if (!found && section == CONFIG_NODE && config_match_node(slot->config, text) >= 0)
 		return slot->key->min < 2 ? 0 /* Silently drop a removed node from the list. */
 					  : config_set_errmsg(errmsg, "this node was removed");
 	if (!found)
@@ -125,8 +128,10 @@ static int parse_node_priority(const struct config_slot *slot, const char *text,
 			errmsg, "must be a node and a number from 1 to %u, such as \"n1:100\"",
 			PRIORITY_MAX);
 	(void)snprintf(name, sizeof name, "%.*s", (int)(colon - text), text);
-	node = config_find_node(slot->config, name);
-	if (node < 0 && config_find_node_slot(slot->config, name) >= 0)
+	node = config_match_node(slot->config, name);
+	if (node == -ENOTUNIQ)
+		return config_set_errmsg(errmsg, NODE_MATCH_AMBIGUOUS);
+	if (node >= 0 && slot->config->nodes[node].removed)
 		return 0; /* Silently drop a removed node, as in the group's node list. */
 	if (node < 0)
 		return config_set_errmsg(errmsg, "there is no such node");

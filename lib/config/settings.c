@@ -2,8 +2,10 @@
 /* Finds the objects and keys that `holdfast set` names, and applies the assignments. */
 #include "lib/config/settings.h"
 
+#include "include/config_node_names.h"
 #include "include/config_values.h"
 #include "lib/util/distance.h"
+#include "lib/util/parse.h"
 
 #include <errno.h>
 #include <string.h>
@@ -107,6 +109,7 @@ static int find_object(const struct config *config, const char *name, struct set
 	struct nearest_name nearest = {.typed = name};
 	struct config_service service;
 	bool found = config_find_service(config, skip_kind(name, "service") ?: name, &service);
+	int node;
 
 	if (found)
 		*ret = make_service_object(config, &service);
@@ -135,6 +138,9 @@ static int find_object(const struct config *config, const char *name, struct set
 		found = true;
 	}
 	if (found || find_further_unit(config, name, ret))
+		return 0;
+	node = config_match_node(config, skip_kind(name, "node") ?: name);
+	if (node >= 0 && find_in_section(config, CONFIG_NODE, config->nodes[node].name, ret))
 		return 0;
 	suggest_object(config, &nearest);
 	return settings_set_error(
@@ -301,7 +307,7 @@ static bool is_member_name(const char *name)
 static bool is_delegable(const struct config_key *key, const char *value)
 {
 	return key->delegable &&
-	       (key->type != &config_type_watchdog || (value && strcmp(value, "true") == 0));
+	       (key->type != &config_type_watchdog || (value && parse_boolean(value) > 0));
 }
 
 static int write_target(struct settings_edit *edit, struct settings_target target, const char *name,

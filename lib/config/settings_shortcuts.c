@@ -3,7 +3,10 @@
 #include "lib/config/settings.h"
 
 #include "lib/util/confwrite.h"
+#include "include/config_node_names.h"
 #include "lib/util/distance.h"
+
+#include <errno.h>
 
 #include <string.h>
 
@@ -24,13 +27,20 @@ static void get_ban(const struct config *config, const struct config_service *se
 			settings_list_add(ret, config->nodes[n].name);
 }
 
-static int check_node_names(struct settings_edit *edit, const struct settings_list *names)
+/* Replaces each word with the name that the configuration has for that node. */
+static int resolve_node_names(struct settings_edit *edit, struct settings_list *names)
 {
 	for (size_t i = 0; i < names->n; i++) {
 		struct nearest_name nearest = {.typed = names->words[i]};
+		int node = config_match_node(edit->config, names->words[i]);
 
-		if (config_find_node(edit->config, names->words[i]) >= 0)
+		if (node == -ENOTUNIQ)
+			return settings_refuse(edit, "'%.100s': " NODE_MATCH_AMBIGUOUS,
+					       names->words[i]);
+		if (node >= 0 && !edit->config->nodes[node].removed) {
+			names->words[i] = edit->config->nodes[node].name;
 			continue;
+		}
 		for (uint8_t n = 0; n < edit->config->n_nodes; n++)
 			if (can_host(&edit->config->nodes[n]))
 				nearest_name_offer(&nearest, edit->config->nodes[n].name);
@@ -51,7 +61,7 @@ static int set_ban(struct settings_edit *edit, const char *value)
 	int r = settings_list_parse(edit, value, ", ", &banned);
 
 	if (r >= 0)
-		r = check_node_names(edit, &banned);
+		r = resolve_node_names(edit, &banned);
 	if (r < 0)
 		return r;
 	for (uint8_t i = 0; i < group->n_nodes; i++)

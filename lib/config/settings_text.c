@@ -2,7 +2,11 @@
 /* Converts values between the form of the command line and the syntax of the file. */
 #include "lib/config/settings.h"
 
+#include "include/config_node_names.h"
+#include "lib/config/spelling.h"
 #include "lib/util/conftext.h"
+#include "lib/util/hostname.h"
+#include "lib/util/parse.h"
 
 #include <ctype.h>
 #include <errno.h>
@@ -101,16 +105,22 @@ void settings_list_done(struct settings_list *list)
 
 /* ---- from the command line to the file ---- */
 
-/* Returns "true", "false", or NULL for any other value. */
-static const char *normalize_bool(const char *value)
+/* Like config_spell_value(), and a node gets the name that the configuration has for it. */
+static const char *spell_word(const struct config *config, const struct config_type *type,
+			      const char *word, char buffer[static CONFIG_SPELLING_SIZE])
 {
-	static const char *const words[][2] = {{"true", "false"}, {"yes", "no"}, {"on", "off"}};
+	char name[HOSTNAME_SIZE];
+	size_t n = type == &config_type_priorities ? strcspn(word, ":") : strlen(word);
+	int node;
 
-	for (size_t i = 0; i < sizeof words / sizeof *words; i++)
-		for (size_t k = 0; k < 2; k++)
-			if (strcmp(value, words[i][k]) == 0)
-				return words[0][k];
-	return NULL;
+	if (type->section != CONFIG_NODE && type != &config_type_priorities)
+		return config_spell_value(type, word, buffer);
+	(void)snprintf(name, sizeof name, "%.*s", (int)n, word);
+	node = config_match_node(config, name);
+	if (node < 0 || snprintf(buffer, CONFIG_SPELLING_SIZE, "%s%s", config->nodes[node].name,
+				 word + n) >= CONFIG_SPELLING_SIZE)
+		return word;
+	return buffer;
 }
 
 static int print_list(struct settings_edit *edit, const struct config_key *key, const char *value,
@@ -124,22 +134,26 @@ static int print_list(struct settings_edit *edit, const struct config_key *key, 
 		return r;
 	(void)fputc('[', out);
 	for (size_t i = 0; i < list.n; i++) {
+		const char *word = list.words[i] + strspn(list.words[i], " ");
+		char spelling[CONFIG_SPELLING_SIZE];
+
 		(void)fputs(i ? ", " : " ", out);
-		config_print_quoted(list.words[i] + strspn(list.words[i], " "), out);
+		config_print_quoted(spell_word(edit->config, key->type, word, spelling), out);
 	}
 	(void)fputs(" ]", out);
 	return 0;
 }
 
-static int print_value(struct settings_edit *edit, const struct config_key *key, const char *value,
+/* Nodes of an older version must be able to read the result, so it has the usual spelling. */
+static int print_value(struct settings_edit *edit, const struct config_key *key, const char *typed,
 		       FILE *out)
 {
+	char spelling[CONFIG_SPELLING_SIZE];
+	const char *value = config_spell_value(key->type, typed, spelling);
 	unsigned int kinds = key->type->kinds;
 	bool is_number = *value && !value[strspn(value, "0123456789")];
 
-	if (kinds & KIND_BOOL && normalize_bool(value))
-		(void)fputs(normalize_bool(value), out);
-	else if (kinds & KIND_NUMBER && is_number)
+	if ((kinds & KIND_BOOL && parse_boolean(value) >= 0) || (kinds & KIND_NUMBER && is_number))
 		(void)fputs(value, out);
 	else if (kinds & KIND_LIST)
 		return print_list(edit, key, value, out);

@@ -298,6 +298,8 @@ static int parse_duration(const struct config_slot *slot, const char *text,
 	uint64_t us;
 	int r = parse_duration_us(text, &us);
 
+	if (r == -EINVAL && parse_explain_ambiguity(text))
+		return config_set_errmsg(errmsg, "%s", parse_explain_ambiguity(text));
 	if (r == -EINVAL)
 		return config_set_errmsg(
 			errmsg,
@@ -382,7 +384,7 @@ static void print_failover_count(struct config_slot *slot)
 static int parse_bool(const struct config_slot *slot, const char *text,
 		      struct config_errmsg *errmsg)
 {
-	/* Parsing cannot fail, because libconfig has verified that the value is a boolean. */
+	/* Parsing cannot fail, because the reader has verified that the value is a boolean. */
 	(void)errmsg;
 	*(bool *)slot->field = strcmp(text, "true") == 0;
 	return 0;

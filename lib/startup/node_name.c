@@ -3,6 +3,7 @@
 #include "lib/startup/node_name.h"
 
 #include "include/config_local_node.h"
+#include "include/config_node_names.h"
 #include "lib/util/file.h"
 #include "lib/util/hostname.h"
 #include "lib/util/log.h"
@@ -57,7 +58,13 @@ int node_name_find(const struct config *config, const char *config_path, const c
 			return n;
 		name = hostname;
 	}
-	n = config_find_node(config, name);
+	n = config_match_object(config, CONFIG_NODE, name);
+	if (n == -ENOTUNIQ) {
+		log_err("%s has several nodes named \"%s\", apart from case and domain. Specify the "
+			"node name with --node, or rename the host",
+			config_path, name);
+		return -EINVAL;
+	}
 	if (n >= 0 && config_is_keyless(config, (uint8_t)n)) {
 		log_err("this node, %s, is a witness with a witness_key in cluster %s, so "
 			"holdfastd will not start. Run holdfast-witness on this machine instead",
@@ -73,7 +80,7 @@ int node_name_find(const struct config *config, const char *config_path, const c
 			config->nodes[remembered].name, config_path, name);
 		return -EADDRNOTAVAIL;
 	}
-	if (config_find_node_slot(config, name) >= 0)
+	if (config_match_node(config, name) >= 0)
 		log_err("this node, %s, was removed from cluster %s, so holdfastd will not "
 			"start. To add it again, run on a node of that cluster: holdfast node add",
 			name, config->cluster_name);

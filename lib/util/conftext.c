@@ -2,6 +2,7 @@
 /* Inspects configuration text without libconfig. */
 #include "lib/util/conftext.h"
 #include "lib/util/errmsg.h"
+#include "lib/util/lines.h"
 
 #include <errno.h>
 #include <string.h>
@@ -102,12 +103,26 @@ static int check_number_token(struct scan *scan, const char *at, size_t n)
 	return 0;
 }
 
+/* An editor may show the rest of such a comment as further lines, which libconfig would ignore. */
+static int check_line_comment(struct scan *scan, const char *at, const char *end)
+{
+	const char *cr = memchr(at, '\r', (size_t)(end - at));
+
+	if (cr && memchr(cr, '=', (size_t)(end - cr)))
+		return reject_text(scan, at,
+				   "this comment ends with a carriage return, which hides the "
+				   "settings after it. To fix: sed -i 's/\\r/\\n/g' FILE");
+	return 0;
+}
+
 static int check_token(struct scan *scan, const char *at, const char *end)
 {
 	if (*at == '"')
 		return check_string_token(scan, at, end);
 	if (!end)
 		return reject_text(scan, at, "comment is not closed: \"*/\" is missing");
+	if (*at == '#' || strncmp(at, "//", 2) == 0)
+		return check_line_comment(scan, at, end);
 	if (strchr(DIGITS, *at))
 		return check_number_token(scan, at, (size_t)(end - at));
 	if (strchr("{([", *at)) {
@@ -132,7 +147,7 @@ int conftext_precheck(const char *name, const char *text, size_t max,
 
 	if (strnlen(text, max + 1) > max)
 		return reject_text(&scan, NULL, "%.100s is larger than %zu bytes", name, max);
-	if (strncmp(text, "\xef\xbb\xbf", 3) == 0)
+	if (lines_skip_bom(text) != text)
 		return reject_text(
 			&scan, text,
 			"the file begins with a byte order mark. Save it as UTF-8 without one");
@@ -167,6 +182,17 @@ static bool starts_with_any(const char *token, const char *characters)
 	return *token && strchr(characters, *token);
 }
 
+size_t conftext_normalize(char *text, size_t n)
+{
+	/*
+	 * libconfig reads a carriage return as a blank, and not as the end of a comment. Nodes of an
+	 * older version may run such a file, so its meaning changes only if they found it empty.
+	 */
+	bool seems_empty = !*skip_blank(lines_skip_bom(text));
+
+	return lines_normalize(text, n, seems_empty ? LONE_CR_ENDS_LINE : LONE_CR_STAYS);
+}
+
 void conftext_remove_trailing_commas(char *text)
 {
 	for (const char *at = skip_blank(text), *before = ","; *at;
@@ -184,6 +210,8 @@ static const char *diagnose_token(const char *before, const char *at)
 
 	if (*at == '\'')
 		return "strings need double quotes, not single quotes";
+	if (strncmp(at, "\u00a0", 2) == 0)
+		return "a no-break space, as copied from a web page, must be an ordinary space";
 	if ((unsigned char)*at >= 0x80)
 		return "non-ASCII character outside a string, such as a typographic quote";
 	if (starts_with_any(at, DIGITS) &&

@@ -9,7 +9,7 @@
  * - included files, which the configuration hash would not cover;
  * - numbers that would be truncated to 32 bits;
  * - strings that would be cut off at a NUL;
- * - unclosed comments;
+ * - unclosed comments, and comments that hide settings behind a carriage return;
  * - huge groups of keys, whose names libconfig compares pairwise;
  * - unbounded nesting.
  *
@@ -26,6 +26,11 @@ struct conftext_problem {
 	char errmsg[160];
 };
 
+/*
+ * Converts the `n` bytes of a file, in place, to the text that all nodes store: without a byte order
+ * mark, and with '\n' as the line end. Returns the new length.
+ */
+size_t conftext_normalize(char *text, size_t n);
 /*
  * Checks `text`, which may be at most `max` bytes long. `name` is used in messages. Returns 0, or
  * -EINVAL with the first problem in *problem.

@@ -8,19 +8,26 @@
 #include <stdio.h>
 #include <string.h>
 
-#define DURATION_MAX_US (365ULL * 24 * 3600 * 1000000)
+#define LETTERS		"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
 #define NAME_LEN_MAX	31
+#define SECOND_US	1000000ULL
+#define DAY_US		(24 * 3600 * SECOND_US)
+#define DURATION_MAX_US (100 * 365 * DAY_US)
 
+/* The first name is the one that is printed. Weeks and years are only read. */
+#define FIRST_PRINTED_UNIT 2
 static const struct unit {
-	const char *name;
+	const char *names[6];
 	uint64_t us;
 } units[] = {
-	{"d", 24ULL * 3600 * 1000000},
-	{"h", 3600ULL * 1000000},
-	{"m", 60ULL * 1000000},
-	{"s", 1000000},
-	{"ms", 1000},
-	{"us", 1},
+	{{"y", "yr", "year", "years"}, 365 * DAY_US},
+	{{"w", "week", "weeks"}, 7 * DAY_US},
+	{{"d", "day", "days"}, DAY_US},
+	{{"h", "hr", "hrs", "hour", "hours"}, 3600 * SECOND_US},
+	{{"m", "min", "mins", "minute", "minutes"}, 60 * SECOND_US},
+	{{"s", "sec", "secs", "second", "seconds"}, SECOND_US},
+	{{"ms", "msec", "millisecond", "milliseconds"}, 1000},
+	{{"us", "usec", "microsecond", "microseconds"}, 1},
 };
 
 static bool is_digit(char c)
@@ -61,6 +68,16 @@ int parse_u64(const char *s, uint64_t min, uint64_t max, uint64_t *ret_value)
 	return 0;
 }
 
+int parse_boolean(const char *s)
+{
+	static const char *const words[] = {"false", "true", "no", "yes", "off", "on", "0", "1"};
+
+	for (size_t i = 0; i < sizeof words / sizeof *words; i++)
+		if (strcasecmp(s, words[i]) == 0)
+			return i % 2;
+	return -EINVAL;
+}
+
 /* Reads an optional fraction ".ddd" at *s as thousandths. */
 static int read_thousandths(const char **s, uint64_t *ret_value)
 {
@@ -80,51 +97,83 @@ static int read_thousandths(const char **s, uint64_t *ret_value)
 	return 0;
 }
 
-static const struct unit *find_duration_unit(const char *name)
+/* Reads the unit at *s, in any case. "M" is none, because systemd reads it as months. */
+static const struct unit *read_duration_unit(const char **s)
 {
-	for (size_t i = 0; i < sizeof units / sizeof *units; i++)
-		if (strcmp(units[i].name, name) == 0)
-			return &units[i];
+	const char *word = *s + strspn(*s, " ");
+	size_t n = strspn(word, LETTERS);
+
+	*s = word + n + strspn(word + n, " ");
+	if (n == 1 && *word == 'M')
+		return NULL;
+	for (const struct unit *unit = units; unit < units + sizeof units / sizeof *units; unit++)
+		for (const char *const *name = unit->names; *name; name++)
+			if (strlen(*name) == n && strncasecmp(*name, word, n) == 0)
+				return unit;
 	return NULL;
+}
+
+/* Adds one number with its unit to *us. The unit must be smaller than *previous, if that is set. */
+static int read_duration_part(const char **s, const struct unit **previous, uint64_t *us)
+{
+	const struct unit *unit;
+	uint64_t integer = 0, thousandths = 0, fraction;
+	int r = read_digits(s, &integer) ?: read_thousandths(s, &thousandths);
+
+	if (r < 0)
+		return r;
+	if (!*previous && integer == 0 && thousandths == 0 && !(*s)[strspn(*s, " ")]) {
+		*s += strlen(*s);
+		return 0;
+	}
+	unit = read_duration_unit(s);
+	if (!unit || (*previous && unit <= *previous))
+		return -EINVAL;
+	if (integer > DURATION_MAX_US / unit->us)
+		return -ERANGE;
+	fraction = thousandths * unit->us;
+	if (fraction % 1000)
+		return -EINVAL;
+	*previous = unit;
+	*us += integer * unit->us + fraction / 1000;
+	return *us > DURATION_MAX_US ? -ERANGE : 0;
 }
 
 int parse_duration_us(const char *s, uint64_t *ret_us)
 {
-	const struct unit *unit;
-	uint64_t integer = 0, thousandths = 0, part;
-	int r = read_digits(&s, &integer);
+	const struct unit *previous = NULL;
+	uint64_t us = 0;
+	int r;
 
-	if (r < 0)
-		return r;
-	r = read_thousandths(&s, &thousandths);
-	if (r < 0)
-		return r;
-	while (*s == ' ')
-		s++;
-	if (*s == '\0' && integer == 0 && thousandths == 0) {
-		*ret_us = 0;
-		return 0;
-	}
-	unit = find_duration_unit(s);
-	if (!unit)
-		return -EINVAL;
-	if (integer > DURATION_MAX_US / unit->us)
-		return -ERANGE;
-	part = thousandths * unit->us;
-	if (part % 1000)
-		return -EINVAL;
-	if (integer * unit->us + part / 1000 > DURATION_MAX_US)
-		return -ERANGE;
-	*ret_us = integer * unit->us + part / 1000;
-	return 0;
+	do
+		r = read_duration_part(&s, &previous, &us);
+	while (r >= 0 && *s);
+	if (r >= 0)
+		*ret_us = us;
+	return r;
+}
+
+const char *parse_explain_ambiguity(const char *s)
+{
+	const char *unit = s + strspn(s, "0123456789. ");
+
+	if (unit == s)
+		return NULL;
+	if (*unit == ',' && is_digit(unit[1]))
+		return "the comma could separate decimals or thousands. Write 1.5 or 1500";
+	if (strcmp(unit, "M") == 0)
+		return "M could mean minutes or months. Write min, or a number of days";
+	if (strncasecmp(unit, "mo", 2) == 0)
+		return "a month has no fixed length. Write a number of days, such as 30d";
+	return NULL;
 }
 
 char *format_duration(char buf[DURATION_STRLEN], uint64_t us)
 {
-	for (size_t i = 0; i < sizeof units / sizeof *units; i++)
+	for (size_t i = FIRST_PRINTED_UNIT; i < sizeof units / sizeof *units; i++)
 		if (us && us % units[i].us == 0) {
 			(void)snprintf(buf, DURATION_STRLEN, "%" PRIu64 "%s", us / units[i].us,
-				       units[i].name);
+				       units[i].names[0]);
 			return buf;
 		}
 	(void)snprintf(buf, DURATION_STRLEN, "0");
@@ -189,8 +238,10 @@ int parse_size(const char *s, uint64_t *ret_bytes)
 		return r;
 	while (*s == ' ')
 		s++;
+	if (strcmp(s, "Mb") == 0 || strcmp(s, "Gb") == 0 || strcmp(s, "Tb") == 0)
+		return -EINVAL; /* These are the symbols for bits. */
 	for (size_t i = 0; i < sizeof sizes / sizeof *sizes; i++) {
-		if (strcmp(s, sizes[i].name) != 0)
+		if (strcasecmp(s, sizes[i].name) != 0)
 			continue;
 		if (integer >= (1ULL << 62) / sizes[i].bytes)
 			return -ERANGE;
@@ -212,8 +263,7 @@ char *format_size(char buf[SIZE_STRLEN], uint64_t bytes)
 
 int parse_object_name(const char *s)
 {
-	static const char allowed[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
-				      "0123456789_-.";
+	static const char allowed[] = LETTERS "0123456789_-.";
 	size_t n = strlen(s);
 
 	if (n == 0 || n > NAME_LEN_MAX || s[0] == '-' || s[0] == '.')

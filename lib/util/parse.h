@@ -15,12 +15,17 @@
  */
 _must_check_ int parse_u64(const char *s, uint64_t min, uint64_t max, uint64_t *ret_value);
 
+/* Returns 1 for true, yes, on or 1, and 0 for false, no, off or 0, in any case; else -EINVAL. */
+_must_check_ int parse_boolean(const char *s);
+
 /*
- * Parses a duration with a unit (us, ms, s, m, h or d) and at most three decimals, such as "500ms",
- * "2 s" or "1.5s". Only 0 may omit the unit. Returns 0, -EINVAL if the number is missing or the
- * unit is unknown, or -ERANGE if the duration exceeds 365 days.
+ * Parses a duration such as "500ms", "1.5 sec", "2 Hours" or "1h 30min". The units are us, ms, s, m,
+ * h, d, w and y (365 days), or their names. A number has at most three decimals, and only 0 may
+ * omit the unit. Returns 0, -EINVAL, or -ERANGE if the duration exceeds 100 years.
  */
 _must_check_ int parse_duration_us(const char *s, uint64_t *ret_us);
+/* For an invalid duration with two readings, returns a static text with the way out; else NULL. */
+const char *parse_explain_ambiguity(const char *s);
 
 #define DURATION_STRLEN 32
 /*
@@ -35,7 +40,7 @@ char *format_duration(char buf[DURATION_STRLEN], uint64_t us);
 char *format_time_span(char buf[DURATION_STRLEN], uint64_t us);
 
 /*
- * Parses a size with a unit into bytes ("100GiB", "1.5T"). M, G, T, MiB, GiB and TiB are powers of
+ * Parses a size with a unit into bytes ("100GiB", "1.5t"). M, G, T, MiB, GiB and TiB are powers of
  * 1024; MB, GB and TB are powers of 1000. Returns 0, -EINVAL, or -ERANGE (over 2^62).
  */
 _must_check_ int parse_size(const char *s, uint64_t *ret_bytes);

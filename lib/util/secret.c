@@ -4,6 +4,7 @@
 
 #include "lib/util/file.h"
 #include "lib/util/errmsg.h"
+#include "lib/util/lines.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -141,11 +142,19 @@ int secret_check_dir_perms(const char *path, char errmsg[SECRET_ERRMSG_SIZE])
 	return check_root_only_path(path, KIND_DIRECTORY, real, errmsg);
 }
 
+int secret_keep_first_line(char *text, size_t n)
+{
+	size_t length = lines_normalize(text, n, LONE_CR_ENDS_LINE), line = strcspn(text, "\n");
+	bool has_nul = line < length && text[line] != '\n';
+
+	explicit_bzero(text + line, length - line);
+	return has_nul ? -EINVAL : (int)line;
+}
+
 int secret_read_file(const char *path, char value[SECRET_SIZE], char errmsg[SECRET_ERRMSG_SIZE])
 {
-	char real[PATH_MAX];
+	char real[PATH_MAX], text[SECRET_SIZE + 3]; /* with room for a byte order mark */
 	_cleanup_close_ int fd = -1;
-	size_t line;
 	ssize_t n;
 	int r = secret_check_path_perms(path, true, real, errmsg);
 
@@ -154,18 +163,23 @@ int secret_read_file(const char *path, char value[SECRET_SIZE], char errmsg[SECR
 	fd = open(real, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
 	if (fd < 0)
 		return reject_path(errmsg, errno, "%.200s: %s", path, strerror(errno));
-	n = file_read(fd, value, SECRET_SIZE - 1);
+	n = file_read(fd, text, sizeof text - 1);
 	if (n < 0)
 		return reject_path(errmsg, (int)-n, "%.200s: %s", path, strerror((int)-n));
-	value[n] = '\0';
-	line = strcspn(value, "\n");
-	if (line == SECRET_SIZE - 1)
+	text[n] = '\0';
+	n = secret_keep_first_line(text, (size_t)n);
+	if (n > SECRET_SIZE - 2)
 		r = reject_path(errmsg, EINVAL, "the first line of %.200s is longer than %d bytes",
 				path, SECRET_SIZE - 2);
-	else if (line < (size_t)n && value[line] != '\n')
-		r = reject_path(errmsg, EINVAL, "the first line of %.200s has a NUL byte", path);
-	else if (line == 0)
+	else if (n < 0)
+		r = reject_path(errmsg, EINVAL,
+				"the first line of %.200s has a NUL byte. Save the file as UTF-8",
+				path);
+	else if (n == 0)
 		r = reject_path(errmsg, EINVAL, "the first line of %.200s is empty", path);
-	explicit_bzero(r < 0 ? value : value + line, (size_t)n - (r < 0 ? 0 : line) + 1);
+	explicit_bzero(value, SECRET_SIZE);
+	if (r >= 0)
+		memcpy(value, text, (size_t)n);
+	explicit_bzero(text, sizeof text);
 	return r;
 }

@@ -46,6 +46,13 @@ _must_check_ int secret_check_dir_perms(const char *path, char errmsg[SECRET_ERR
 #define SECRET_SIZE 514 /* Room for a secret of 512 bytes, a newline and a NUL. */
 
 /*
+ * Reduces the `n` bytes of `text`, which a NUL follows, to the secret in their first line: without
+ * a byte order mark and a line end. The rest is wiped. Returns the length, or -EINVAL if the line
+ * has a NUL byte.
+ */
+_must_check_ int secret_keep_first_line(char *text, size_t n);
+
+/*
  * Reads a secret from the first line of a file that only root may read or modify. The rest of
  * `value` is wiped, as is the whole buffer on failure. The errors are the same as for
  * secret_check_path_perms().

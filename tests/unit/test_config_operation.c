@@ -280,8 +280,9 @@ static size_t assert_other_keys_need_root(const char *kind, const char *name)
 	assert_non_null(keys);
 	json_array_foreach (keys, i, entry) {
 		const char *key = json_string_value(json_object_get(entry, "key"));
-		const char *values[] = {"1", json_string_value(json_object_get(entry, "value")),
-					NULL};
+		/* The role may enable the watchdog. */
+		const char *values[] = {strcmp(key, "watchdog") == 0 ? "0" : "1",
+					json_string_value(json_object_get(entry, "value")), NULL};
 
 		for (size_t v = 0; !is_expected_to_be_delegable(key) && v < 3; v++) {
 			const char *verdict = judge(

@@ -269,9 +269,9 @@ TEST(secrets_from_file_and_script)
 		load_secret_from("password_file", write_test_file("p", 0600, "bare"), "5"), "bare");
 	assert_string_equal(load_secret_from("password_file", write_test_file("p", 0600, ""), "5"),
 			    "");
-	assert_non_null(
-		strstr(load_secret_from("password_file", write_test_file("p", 0600, "a\nb\n"), "5"),
-		       "must be a single line"));
+	assert_string_equal(
+		load_secret_from("password_file", write_test_file("p", 0600, "a\r\n\r\n"), "5"),
+		"a");
 	memset(big, 'x', sizeof big - 1);
 	big[sizeof big - 1] = '\0';
 	assert_non_null(

@@ -66,7 +66,7 @@ TEST(parse_duration)
 		{"1h", 0, 3600000000},
 		{"30d", 0, 2592000000000},
 		{"365d", 0, 31536000000000},
-		{"366d", -ERANGE, 0},
+		{"101y", -ERANGE, 0},
 		{"1", -EINVAL, 0},
 		{"s", -EINVAL, 0},
 		{"1.s", -EINVAL, 0},
@@ -75,7 +75,7 @@ TEST(parse_duration)
 		{"1.5us", -EINVAL, 0},
 		{"1 fortnight", -EINVAL, 0},
 		{"-1s", -EINVAL, 0},
-		{"1s ", -EINVAL, 0},
+		{"1s 1s", -EINVAL, 0},
 		{"99999999999999999999d", -ERANGE, 0},
 		{"", -EINVAL, 0},
 	};

@@ -2,6 +2,8 @@
 /* Helpers that read the parameters of API calls and send error replies. */
 #include "agent/daemon/api/internal.h"
 
+#include "include/config_node_names.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -64,7 +66,7 @@ int api_get_object_param(const struct config *config, struct varlink_call *call,
 {
 	const struct object_type *kind = object_type_find(name);
 	const char *text = json_string_value(json_object_get(parameters, name));
-	int r = text ? config_find_object(config, kind->section, text) : -1;
+	int r = text ? config_match_object(config, kind->section, text) : -1;
 
 	if (!text)
 		varlink_reply_invalid_param(call, name);

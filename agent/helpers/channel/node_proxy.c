@@ -9,6 +9,7 @@
 #include "include/ipc/tcp.h"
 #include "lib/util/address.h"
 #include "lib/util/login.h"
+#include "lib/util/node_match.h"
 
 #include <errno.h>
 #include <string.h>
@@ -31,10 +32,12 @@ static const char *get_node_name(const struct node_proxy *channel, uint8_t node)
 static int find_target_node(const struct proxy_settings *s, const char *target)
 {
 	struct sockaddr_storage address = {0};
+	struct node_match match = {.typed = target};
 
 	for (uint8_t n = 0; n < s->n_nodes; n++)
-		if (strcmp(s->node[n].name, target) == 0)
-			return n;
+		node_match_offer(&match, s->node[n].name, n);
+	if (node_match_get(&match) >= 0)
+		return node_match_get(&match);
 	if (address_parse(target, &address) < 0)
 		return -ENOENT;
 	for (uint8_t n = 0; n < s->n_nodes; n++)

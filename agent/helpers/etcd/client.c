@@ -4,6 +4,7 @@
 
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
+#include "lib/util/lines.h"
 
 #include <arpa/inet.h>
 #include <assert.h>
@@ -377,6 +378,7 @@ static int read_password_file(const char *path, char ret[static PASSWORDS_SIZE])
 	if (n < 0)
 		return (int)n;
 	ret[n] = '\0';
+	(void)lines_normalize(ret, (size_t)n, LONE_CR_ENDS_LINE);
 	return 0;
 }
 
@@ -421,7 +423,6 @@ static int log_in_from_file(struct etcd_client *c, size_t member, uint64_t limit
 		return r;
 	}
 	for (int i = 0; i < 2 && result == -EACCES && (password = strsep(&rest, "\n")); i++) {
-		password[strcspn(password, "\r")] = '\0';
 		if (i == 0 || *password)
 			result = log_in_with_password(c, member, limit_us, password, errmsg);
 		c->auth_disabled = result < 0 && strcmp(errmsg, NOT_ENABLED) == 0;
