@@ -96,6 +96,26 @@ static void add_node(struct backup *b, const char *node, const json_t *result)
 					      "files", add_files(b, node, result)));
 }
 
+/* A restore starts only the groups that the administrator wanted to run, as a whole (BK12). */
+static json_t *list_running_groups(const json_t *status)
+{
+	json_t *names = check_alloc(json_array());
+	const json_t *group, *resource;
+
+	field_each (group, status, "groups") {
+		const char *name = field_get_string(group, "name");
+		bool is_wanted = field_equals(group, "target_state", "online") &&
+				 !field_get_bool(group, "maintenance");
+
+		field_each (resource, status, "resources")
+			if (field_equals(resource, "group", name))
+				is_wanted &= !field_get_bool(resource, "stopped");
+		if (is_wanted)
+			(void)json_array_append_new(names, json_string(name));
+	}
+	return names;
+}
+
 static void add_manifest(struct backup *b)
 {
 	_cleanup_free_ char *text = check_alloc(json_dumps(b->manifest, JSON_INDENT(2)));
@@ -141,6 +161,7 @@ int archive_backup_main(int, char **argv)
 		add_node(&b, node, result);
 		(void)json_array_append_new(saved, json_string(node));
 	}
+	(void)json_object_set_new(b.manifest, "running_groups", list_running_groups(status));
 	add_manifest(&b);
 	complete = json_array_size(saved) == json_object_size(results);
 	path = archive_save("backup", b.files, TAR_READ_MAX);

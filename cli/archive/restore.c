@@ -2,10 +2,13 @@
 /* `holdfast restore`: rebuilds one node from a backup. All checks precede the first write. */
 #include "cli/archive/archive.h"
 
+#include "include/config_node_names.h"
+#include "include/config_values.h"
 #include "include/ipc/ocf.h"
 #include "include/store.h"
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
+#include "lib/util/hostname.h"
 #include "lib/util/parse.h"
 
 #include <errno.h>
@@ -35,7 +38,8 @@
 #define AGE_MAX_S ((1LL << 30) / EPOCHS_PER_SECOND)
 
 struct restore {
-	const json_t *files, *manifest;
+	json_t *files;
+	const json_t *manifest;
 	const json_t *source; /* the manifest's entry from which this node is restored */
 	const char *node, *state_directory, *config_path;
 	struct config *config;
@@ -61,18 +65,12 @@ static void load_archive(struct restore *r, const char *path)
 	r->manifest = archive_keep(manifest);
 }
 
-static void select_node(struct restore *r)
+static void load_config(struct restore *r, const json_t *source)
 {
 	static struct config_report report;
-	static char host_name[HOST_NAME_MAX + 1];
-	const char *names = "";
-	const struct node_config *node;
 
-	(void)gethostname(host_name, sizeof host_name - 1);
-	r->node = archive_get_option("node", host_name);
-	r->source = field_find_by_name(r->manifest, "nodes", r->node);
-	if (!r->source)
-		r->source = json_array_get(field_get_array(r->manifest, "nodes"), 0);
+	r->source = source;
+	r->config = config_free(r->config);
 	if (config_load_text("backup",
 			     field_get_string(r->files, field_get_string(r->source, "config")),
 			     &r->config, &report) < 0 ||
@@ -82,8 +80,22 @@ static void select_node(struct restore *r)
 		archive_fail(EXIT_FAILURE, "BadArchive",
 			     "the configuration in the backup is invalid");
 	}
+}
+
+static void select_node(struct restore *r)
+{
+	char host_name[HOSTNAME_SIZE];
+	const char *names = "", *typed;
+	const struct node_config *node;
+	int n;
+
+	typed = archive_get_option("node", hostname_get_node_name(host_name) < 0 ? "" : host_name);
+	load_config(r, json_array_get(field_get_array(r->manifest, "nodes"), 0));
 	for (size_t i = 0; (node = config_get_present_node(r->config, i)); i++)
 		names = archive_format("%s%s%s", names, i ? ", " : "", node->name);
+	n = config_match_object(r->config, CONFIG_NODE, typed);
+	r->node = archive_format("%s", n < 0 ? typed : r->config->nodes[n].name);
+	load_config(r, field_find_by_name(r->manifest, "nodes", r->node) ?: r->source);
 	if (config_find_node(r->config, r->node) < 0)
 		archive_fail(EXIT_FAILURE, "NoSuchNode",
 			     "the backup has no node named %s. Set the host name to one of %s, "
@@ -99,6 +111,25 @@ static void select_node(struct restore *r)
 		archive_warn("node %s was not included in the backup, so the files of node %s are "
 			     "used instead. Check the device paths and fencing passwords",
 			     r->node, field_get_string(r->source, "name"));
+}
+
+/* Any token may have been revoked since the backup (BK12). */
+static void revoke_tokens(struct restore *r)
+{
+	const char *member = field_get_string(r->source, "config");
+	_cleanup_free_ char *text = NULL;
+
+	if (r->config->n_tokens == 0)
+		return;
+	text = check_alloc(
+		config_text_without_tokens(field_get_string(r->files, member), r->config));
+	(void)json_object_set_new(r->files, member, check_alloc(json_string_nocheck(text)));
+}
+
+static bool must_stay_stopped(const struct restore *r, const struct group_config *group)
+{
+	return group->autostart &&
+	       !string_array_contains(field_get_array(r->manifest, "running_groups"), group->name);
 }
 
 /* ---- refusing a running cluster (BK6) ---- */
@@ -344,6 +375,26 @@ static void mark_replicas_unverified(const struct config *config, struct durable
 	}
 }
 
+/* These records have the epoch 0, so the first command for a group supersedes them (BK12). */
+static void keep_groups_stopped(const struct restore *r, struct durable_state *state)
+{
+	for (uint16_t g = 0; g < r->config->n_groups; g++) {
+		const struct group_config *group = &r->config->groups[g];
+
+		if (!must_stay_stopped(r, group))
+			continue;
+		memcpy(state->group_names[state->n_groups], group->name, strlen(group->name));
+		state->desired_groups[state->n_groups++] = (struct group_desired){
+			.version.counter = 1,
+			.target_state = TARGET_OFFLINE,
+			.owner = NODE_NONE,
+			.target = NODE_NONE,
+			.attempt = 1,
+			.request.node = NODE_NONE,
+		};
+	}
+}
+
 /*
  * Marks the promotable clones as restored. The record on a node that was not restored may still
  * name this node as in sync (BK8).
@@ -386,6 +437,7 @@ static void write_node(const struct restore *r)
 
 	state->lost_state = !archive_get_option("partial", NULL);
 	mark_replicas_unverified(r->config, state);
+	keep_groups_stopped(r, state);
 	destination_create_directory(r->state_directory, 0750);
 	/* Without a configuration, holdfastd cannot start if the restore is interrupted. */
 	old_config = destination_move_aside(r->config_path);
@@ -425,6 +477,17 @@ static void print_next_steps(const struct restore *r)
 	archive_print("Restored node %s. Restore the other nodes, and then run on each of them:",
 		      r->node);
 	archive_print("  systemctl enable --now holdfast");
+	for (uint16_t g = 0; g < r->config->n_groups; g++)
+		if (must_stay_stopped(r, &r->config->groups[g]))
+			archive_print(
+				"Group %s stays stopped, because the backup does not say that "
+				"it ran. To start it: holdfast group start %s",
+				r->config->groups[g].name, r->config->groups[g].name);
+	for (size_t i = 0; i < r->config->n_tokens; i++)
+		archive_print("API token %s is not restored, because it may have been revoked. To "
+			      "replace it: holdfast token create %s --role %s",
+			      r->config->tokens[i].name, r->config->tokens[i].name,
+			      config_token_role_to_string(r->config->tokens[i].role));
 	if (r->config->n_volumes)
 		archive_print("Volumes stay offline until their replicas are verified. See: "
 			      "holdfast volume list");
@@ -449,6 +512,7 @@ int archive_restore_main(int, char **argv)
 		archive_fail(EX_NOPERM, "PermissionDenied", "only root can restore a backup");
 	load_archive(&r, archive_get_option("file", ""));
 	select_node(&r);
+	revoke_tokens(&r);
 	if (!dry_run) {
 		refuse_local_daemon(archive_get_option("socket", VARLINK_SOCKET_PATH));
 		refuse_local_daemon(r.config->socket_path);

@@ -3,6 +3,7 @@
 import gzip
 import io
 import json
+import re
 import shutil
 import tarfile
 import time
@@ -174,6 +175,30 @@ def test_report_does_not_confirm_parts_of_a_secret(use_cluster):
     assert not [name for name, text in files.items() if 'CANARY' in text]
 
 
+SNIFFER = """import socket, sys
+s = socket.socket(socket.AF_PACKET, socket.SOCK_RAW, socket.htons(3))
+while sys.stdout.buffer.write(s.recv(2000)):
+    sys.stdout.flush()
+"""
+
+
+def test_output_of_a_check_is_encrypted_between_nodes(use_cluster):
+    """Root sees it on every node, but the network does not (BK10)."""
+    c = Cluster()
+    script = f'#!/bin/sh\n[ ! -e {c.dir}/bad ] || {{ echo "customer CANARY"; exit 1; }}\n'
+    write_file(f'{c.dir}/check', script, 0o755)
+    c.more = f'''monitors = ( {{ name = "app"; type = "script"; nodes = "n2"; retries = 0;
+  interval = "200ms"; command = [ "{c.dir}/check" ]; }} );'''
+    use_cluster(c.up()).wait_stable()
+    c.spawn('n1', ['/usr/bin/python3', '-c', SNIFFER], 'packets')
+    packets = Path(c.dir, 'packets')
+    c.wait('the first packet', lambda: packets.stat().st_size)
+    Path(c.dir, 'bad').touch()
+    c.wait('the output to reach n1', lambda: 'CANARY' in str(c.events('n1')))
+    c.wait('its packet', lambda: re.search(b'CANARY|output hidden', packets.read_bytes()))
+    assert b'CANARY' not in packets.read_bytes()
+
+
 def test_backup_and_restore(use_cluster):
     """A restore gives each node its own files back (BK3), and is refused while a daemon runs (BK6).
     The restored counters are higher than any that the cluster used after the backup (BK7).
@@ -229,6 +254,30 @@ def test_backup_and_restore(use_cluster):
     assert c.agents['n3'].wait(60) == 0
     assert 'was replaced or restored' in Path(c.dir, 'n3.log').read_text()
     assert c.status('n1')['nodes'][2]['incarnation'] == after['nodes'][2]['incarnation']
+
+
+def test_restore_revives_no_token_and_starts_no_stopped_group(use_cluster):
+    """The restore cannot know which tokens were revoked after the backup (BK12)."""
+    c = Cluster()
+    spare = '{ type = "fip"; name = "spare-ip"; address = "10.90.0.201/24"; }'
+    web = c.default_groups().rpartition(')')[0]
+    c.groups = f'{web}, {{ name = "spare"; resources = ( {spare} ); }} )'
+    use_cluster(c.up()).wait_stable()
+    c.cli('n1', 'token', 'create', 'stolen')
+    c.cli('n1', 'group', 'stop', 'spare', '--wait')
+    back_up(c)
+    lose_all_nodes(c)
+    for node in c.names:
+        printed = restore(c, node, '--node', node.upper()).stdout
+        assert 'group start spare' in printed and 'token create stolen --role view' in printed
+    for node in c.names:
+        c.boot(node)
+    c.wait_group('n1', 'web')
+    for node in c.names:
+        assert json.loads(c.cli(node, 'token', 'list', '--json').stdout)['tokens'] == []
+    assert [g['target_state'] for g in c.status('n1')['groups']] == ['online', 'offline']
+    c.cli('n1', 'group', 'start', 'spare', 'N2.example.org', '--wait')
+    c.cli('n1', 'token', 'create', 'stolen', '--role', 'view')
 
 
 def test_restore_rejects_hostile_archives(tmp_path):
@@ -337,6 +386,7 @@ def test_restore_does_not_trust_stale_volume(use_cluster):
     restore(c, 'n2', '--partial')
     rebuild(c, '--partial', nodes=['n1', 'n3'])
     c.wait_group('n1', 'web')
+    c.cli('n1', 'group', 'start', 'db', check=False)  # It did not run at the time of the backup.
     c.wait('the volume to be blocked', lambda: c.group('n1', 'db')['blocked'])
     time.sleep(2)
     assert not c.group('n1', 'db')['current']
