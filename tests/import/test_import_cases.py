@@ -918,3 +918,10 @@ def test_password_in_a_check_stays_private(tmp_path, script, has_secret):
     assert mode == 0o600
     assert any('seems to be a secret' in line for line in report) == has_secret
     assert not any('Example1' in line for line in report)
+
+
+@pytest.mark.parametrize('mark, line_end', [('', '\r'), ('\ufeff', '\r\n')])
+def test_corosync_conf_from_another_editor(mark, line_end):
+    lines = ['totem {', 'token: 3000', '}', ''] if mark else ['# x', 'totem {', 'token: 3000', '}']
+    files = [('cib.xml', cib(R1).encode()), ('c.conf', (mark + line_end.join(lines)).encode())]
+    assert convert(files)['cluster']['detection_time'] == '3000ms'

@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """`holdfast import`: detects the input format, converts it, validates the result and prints it."""
+import codecs
 import json
 import os
 import re
@@ -85,7 +86,7 @@ def read_input_file(path):
 
 
 def detect_file_format(data):
-    head = data.replace(b'\0', b'')
+    head = data.removeprefix(codecs.BOM_UTF8).replace(b'\0', b'').replace(b'\r', b'\n')
     if b'<cib' in head or (b'<configuration' in head and b'<resources' in head):
         return 'pacemaker'
     if re.search(rb'^[ \t]*totem\s*\{', head, re.M):
@@ -113,7 +114,7 @@ def make_pacemaker_converter(files, kinds, notes, own, tool):
     if corosync_files:
         try:
             blocks = corosync_files[0][0], corosync.parse_corosync_conf(
-                corosync_files[0][1].decode('utf-8', 'replace')
+                corosync_files[0][1].decode('utf-8-sig', 'replace')
             )
         except ImportRejected as error:
             raise Failed(EXIT_ERRORS, corosync_files[0][0], error.text, error.line) from None
