@@ -10,13 +10,37 @@
 #define FOLLOW_BATCH  256  /* events per reply in follow mode */
 #define MESSAGE_SIZE  512
 
+/* A client could test its guesses of a secret against the hash of a configuration. */
+static bool is_config_hash(const struct event *event, size_t arg)
+{
+	switch ((unsigned int)event->id) {
+	case EVENT_CONFIG_MISMATCH:
+	case EVENT_CONFIG_MATCH:
+		return true;
+	case EVENT_CONFIG_READY:
+	case EVENT_CONFIG_AGREED:
+	case EVENT_CONFIG_APPLIED:
+	case EVENT_CONFIG_FAILED:
+	case EVENT_CONFIG_UNWRITTEN:
+		return arg == 1;
+	case EVENT_REQUEST_RECEIVED:
+		return event->arg[0] == REQUEST_CONFIG && arg == 2;
+	case EVENT_REQUEST_ANSWERED:
+		return event->arg[0] == REQUEST_CONFIG && arg == 3;
+	default:
+		return false;
+	}
+}
+
 static json_t *event_args_to_json(const struct event *event)
 {
 	const struct event_info *info = event_lookup_info(event->id);
 	json_t *args = json_array();
 
 	for (size_t i = 0; i < 4 && info && info->arg[i]; i++)
-		(void)json_array_append_new(args, json_integer((json_int_t)event->arg[i]));
+		(void)json_array_append_new(
+			args,
+			json_integer(is_config_hash(event, i) ? 0 : (json_int_t)event->arg[i]));
 	return args;
 }
 

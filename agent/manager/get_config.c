@@ -6,6 +6,7 @@
 #include "agent/manager/request.h"
 
 #include "include/config_settings.h"
+#include "lib/config/public_text.h"
 #include "lib/status/object_types.h"
 
 #include <inttypes.h>
@@ -58,6 +59,22 @@ json_t *handle_get_settings(struct request_context *req)
 	return json_pack("{s:o}", "objects", objects);
 }
 
+uint64_t request_get_visible_hash(const struct request_context *req)
+{
+	return req->admin ? req->config->hash : config_compute_public_hash(req->config);
+}
+
+char *request_format_base(const struct request_context *req, char ret[static 17])
+{
+	struct core_cluster_info cluster;
+
+	/* The generation reveals a change that touches only a secret. */
+	core_get_cluster_info(req->core, req->now, &cluster);
+	(void)snprintf(ret, 17, "%016" PRIx64,
+		       config_compute_public_hash(req->config) ^ cluster.desired.config_generation);
+	return ret;
+}
+
 json_t *handle_get_keys(struct request_context *req)
 {
 	struct config_settings_error error;
@@ -67,6 +84,6 @@ json_t *handle_get_keys(struct request_context *req)
 	if (!keys)
 		fail_exit("bad-target", "%s", error.text);
 	return json_pack("{s:o, s:o, s:b}", "keys", keys, "base",
-			 json_sprintf("%016" PRIx64, req->config->hash), "delegated",
+			 json_string(request_format_base(req, (char[17]){})), "delegated",
 			 req->config->configure_group != NULL);
 }

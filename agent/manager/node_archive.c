@@ -73,16 +73,18 @@ json_t *handle_get_report(struct request_context *req)
 {
 	bool services = field_get_bool(req->parameters, "service_logs");
 	struct collector c = {.emit = send_item};
+	bool admin = req->admin;
 
 	if (services && !req->admin)
 		fail_exit_with_error("PermissionDenied", json_pack("{s:s}", "needs", "admin"));
 	require_streaming(req);
 	c.redactor = collect_load_secrets(req->config);
 	collect_public_config(&c, req->config);
+	req->admin = false; /* A report is made to be passed on. */
 	send_json_file(&c, "status.json", handle_get_status(req));
 	send_json_file(&c, "fencing.json", handle_fence_status(req));
 	send_events(&c, req->events);
-	collect_diagnostics(&c, DIAGNOSTICS_BASIC | (req->admin ? DIAGNOSTICS_KERNEL : 0) |
+	collect_diagnostics(&c, DIAGNOSTICS_BASIC | (admin ? DIAGNOSTICS_KERNEL : 0) |
 					(services ? DIAGNOSTICS_SERVICES : 0));
 	redactor_freep(&c.redactor);
 	return json_object();

@@ -30,7 +30,7 @@ struct run {
 	struct request_context *req;
 	struct operation operation;
 	const char *object;
-	char config_hash[17];
+	char config_hash[17], base[17];
 	int result, output; /* the command's standard output and standard error */
 };
 
@@ -81,8 +81,9 @@ static struct run prepare_run(struct request_context *req)
 				  &error);
 
 	(void)snprintf(run.config_hash, sizeof run.config_hash, "%016" PRIx64, req->config->hash);
+	(void)request_format_base(req, run.base);
 	check_role(&run);
-	if (base && strcmp(base, run.config_hash) != 0)
+	if (base && strcmp(base, run.base) != 0)
 		refuse(&run, "Conflict",
 		       "nothing was changed, because another command has changed the configuration "
 		       "meanwhile");
@@ -186,9 +187,9 @@ json_t *handle_operation_plan(struct request_context *req)
 		(void)json_object_set_new(reply, "error",
 					  json_pack("{s:s, s:s}", "name", "Error", "message",
 						    explain_failure(reply)));
-	(void)json_object_update_new(reply,
-				     json_pack("{s:s, s:s}", "command", format_command(&run, false),
-					       "base", run.config_hash));
+	(void)json_object_update_new(
+		reply,
+		json_pack("{s:s, s:s}", "command", format_command(&run, false), "base", run.base));
 	return reply;
 }
 

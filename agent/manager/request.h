@@ -254,7 +254,8 @@ json_t *drills_update(const struct request_context *req);
 /* agent/manager/restart.c */
 manager_handler_fn handle_group_restart, handle_resource_restart;
 
-/* agent/manager/sessions.c */
+/* agent/manager/authority.c, agent/manager/sessions.c */
+manager_handler_fn handle_authority_get, handle_authority_put;
 manager_handler_fn handle_session_end, handle_session_list, handle_session_exchange;
 
 /* agent/manager/peer_check.c */
@@ -265,6 +266,10 @@ manager_handler_fn handle_peer_check;
 manager_handler_fn handle_idle_check, handle_command_result, handle_get_events, handle_get_config,
 	handle_get_settings, handle_get_keys;
 manager_handler_fn handle_explain, handle_get_failovers;
+/* Returns the hash of the configuration in a form that confirms no secret to this client. */
+uint64_t request_get_visible_hash(const struct request_context *req);
+/* Formats the value that an operation passes as "base", to detect a change made meanwhile. */
+char *request_format_base(const struct request_context *req, char ret[static 17]);
 /*
  * Converts an event to JSON for clients. Objects are given the names that they had when the event
  * was logged, although those names may have been reused since.

@@ -196,9 +196,10 @@ static json_t *cluster_summary_to_json(const struct request_context *req)
 	core_get_cluster_info(req->core, req->now, &cluster);
 	health_input_predict_failovers(req);
 	health_evaluate(req->health, &verdict);
-	(void)snprintf(hash, sizeof hash, "%016" PRIx64, config->hash);
+	(void)snprintf(hash, sizeof hash, "%016" PRIx64, request_get_visible_hash(req));
 	if (shm->pending_hash)
-		(void)snprintf(pending, sizeof pending, "%016" PRIx64, shm->pending_hash);
+		(void)snprintf(pending, sizeof pending, "%016" PRIx64,
+			       req->admin ? shm->pending_hash : 0);
 	return status_json(
 		cluster, .cluster = config->cluster_name, .self = config->nodes[req->self].name,
 		.version = HOLDFAST_VERSION, .now_wall_us = req->shm->wall_us,

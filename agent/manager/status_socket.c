@@ -70,6 +70,7 @@ static _Noreturn void send_status_and_exit(struct request_context *req, int clie
 	(void)alarm(PROCESS_TIMEOUT_S);
 	req->parameters = exit_if_null(json_object());
 	agent_conn_init_client_only(client);
+	req->admin = admin;
 	agent_conn_show_output(admin);
 	state_copy_refresh_fast_path(req, STDIN_FILENO);
 	(void)close(STDIN_FILENO);

@@ -12,4 +12,10 @@
  */
 char *config_print_with_stand_ins(const struct config *config);
 
+/*
+ * Returns the hash for clients that may not see secrets, with which they could test their guesses
+ * against config->hash. Both are equal only if nothing is hidden. It is 0 if out of memory.
+ */
+uint64_t config_compute_public_hash(const struct config *config);
+
 #endif

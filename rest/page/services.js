@@ -65,7 +65,7 @@ function previewSettings(name, path) {
 }
 
 function settings(state, name, path) {
-	const {data, error} = query(`${path}/settings`, `${state.node} ${state.status.config_hash}`);
+	const {data, error} = query(`${path}/settings`, `${state.node} ${state.status.config_hash} ${state.status.config_generation}`);
 	if (draft.path !== path)
 		draft = {path, values: {}};
 	const isEdited = Object.keys(draft.values).length > 0;

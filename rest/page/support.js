@@ -9,7 +9,7 @@ const REVOKE_MS = 60000;
 let config = {};
 
 export function configuration({status, node, lost}) {
-	const version = `${node} ${status.config_hash}`;
+	const version = `${node} ${status.config_hash} ${status.config_generation}`;
 	if (config.version !== version && !lost) {
 		const request = config = {version};
 		net.get('config').then(({text}) => ({text}), error => ({error: error.message}))

@@ -10,6 +10,7 @@ import pytest
 import rig
 from lib import TOP, sh
 from rig import expect
+from test_rest_secrets import call_socket, query_api_server, query_socket, read_status_socket
 from test_rest_web_ui import Browser, require_browser
 
 pytestmark = pytest.mark.root
@@ -89,6 +90,30 @@ def test_every_query_as_each_role(roles):
     assert r.witness_keys['server3'] not in Path(r.dir, 'saved').read_text()
 
 
+def test_no_hash_lets_a_viewer_or_operator_confirm_a_secret(r):
+    def list_hashes():
+        status = r.status('server1')
+        number = int(status['config_hash'], 16)
+        return {status['config_hash'], str(number), str(number - (1 << 64))}
+
+    def read_public_hash():
+        return r.main['server1'].get('status', user='reader').data['status']['config_hash']
+
+    hashes, public = list_hashes(), read_public_hash()
+    text = Path(r.dir, 'server1/conf').read_text()
+    Path(r.dir, 'next').write_text(text.replace('an argument', 'another secret'))
+    r.cli('server1', 'config', 'apply', f'{r.dir}/next', '--yes')
+    assert not hashes & list_hashes()
+    hashes |= list_hashes()
+    assert read_public_hash() == public
+    seen = dict(query_socket(r, 'server1', 'operate'))
+    del seen['ConfigState']
+    seen |= dict(query_api_server(r.main['server1'], 'user'))
+    seen['GetKeys'] = call_socket(r, 'server1', 'view', 'GetKeys', object='cluster')
+    seen['status socket'] = read_status_socket(r, 'server1', 'holdfast-view')
+    assert not [where for where, text in seen.items() if any(h in text for h in hashes)]
+
+
 def open_every_page(b, group, may_operate):
     """Opens each view and each dialog, and the confirmation of each command."""
     b.see('.verdict')
@@ -98,7 +123,7 @@ def open_every_page(b, group, may_operate):
         b.do('await page.locator("main", {hasText: "Loading"}).waitFor({state: "detached"})')
         assert not any(b.texts('main .refusal, main [role=alert]')), view
     b.open_view('Overview')
-    b.do('await page.hover(".node")')
+    b.do('await page.hover(".node:has(.pill:not(.ghost))")')
     b.see('.future [aria-busy=false]', f'group {group} will probably move to')
     b.open_group(group)
     b.see('dialog', 'Preferred nodes')
