@@ -94,7 +94,7 @@ CONFIG   := lib/config lib/config/resource
 RESOURCE := lib/resource lib/resource/inspect
 CLI      := cli cli/commands cli/render cli/service cli/service/messages lib/status
 TOOL     := cli/tool cli/service/node cli/service/observer cli/simulate cli/archive
-MODULES  := $(addprefix lib/,collect ipc net proc proxy site startup store util varlink) $(CONFIG) $(RESOURCE) \
+MODULES  := $(addprefix lib/,collect ipc net proc proxy site startup store util varlink x509) $(CONFIG) $(RESOURCE) \
             $(CORE) $(DAEMON) $(MANAGER) $(DRIVERS) $(HELPERS) $(HB) $(DISK) disk/volume fence/agents fence/run \
             $(CLI) $(TOOL) cli/compat cli/setup rest witness
 sources   = $(filter-out $(if $(NO_MODBUS),%modbus.c),$(wildcard $(1)))
@@ -198,7 +198,7 @@ $(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) cli/service/
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle libbpf) $(EXPAT_LIBS) $(ZLIB_LIBS))
 $(B)/bin/holdfast-import: cli/import/holdfast-import # loads its modules from its own directory
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
-$(B)/bin/holdfast-setup: $(B)/obj/cli/setup/main.o $(call lib,cli/setup lib/proxy lib/varlink $(CONFIG) fence/run lib/proc lib/net $(HB) $(CORE) lib/util)
+$(B)/bin/holdfast-setup: $(B)/obj/cli/setup/main.o $(call lib,cli/setup lib/x509 lib/proxy lib/varlink $(CONFIG) fence/run lib/proc lib/net $(HB) $(CORE) lib/util)
 	$(call own_link,$(PKG_LIBS) $(TLS_LIBS) $(EXPAT_LIBS))
 $(B)/bin/holdfast-channel: $(B)/obj/agent/helpers/channel/main.o $(call lib,agent/helpers/channel lib/ipc lib/proxy lib/varlink lib/util)
 	$(call link,$(TLS_LIBS))
@@ -220,7 +220,7 @@ $(B)/bin/holdfast-compat: $(B)/obj/cli/compat/main.o $(call lib,cli/compat $(CLI
 # agents, which are started once for each action.
 own_link = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $(filter %.o,$^) \
             -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(1)
-$(B)/bin/holdfast-rest: $(B)/obj/rest/main.o $(call lib,rest lib/config lib/status lib/varlink lib/proc lib/events lib/util)
+$(B)/bin/holdfast-rest: $(B)/obj/rest/main.o $(call lib,rest lib/x509 lib/config lib/status lib/varlink lib/proc lib/events lib/util)
 	$(call own_link,$(call pkg,--libs libsystemd libconfig jansson) $(REST_LIBS))
 $(B)/bin/holdfast-witness: $(B)/obj/witness/main.o $(call lib,witness hb/udp hb/wire lib/store $(CORE) lib/util)
 	$(call own_link,$(call pkg,--libs jansson nettle) -pthread)

@@ -463,7 +463,8 @@ static const struct cli_option setup_options[] = {
 	{"ip", 0, "ADDRESS", "floating IP (VIP) for clients, such as 10.0.0.100/24, or 'none'"},
 	{"arbiter", 0, "ADDRESS",
 	 "tie-breaker for two nodes: an address that always answers ping, such as the gateway"},
-	{"nodes", 0, "N", "number of nodes (default 2)"},
+	{"nodes", 0, "N", "number of nodes (default 2, or 3 with --witness)"},
+	{"witness", 0, NULL, "the last machine is a witness, and cannot get the cluster key"},
 	BMC_OPTIONS,
 	{0},
 };
@@ -887,6 +888,15 @@ const struct cli_command cli_commands[] = {
 	{"token list", "", 0, 0, "list the API tokens", NULL, NULL, cli_token_list, NULL},
 	{"token revoke", "TOKEN", 1, 1, "make an API token invalid", NULL, NULL, cli_token_revoke,
 	 NULL},
+	{"certificate show", "", 0, 0, "print the certificate of the cluster's authority",
+	 "A browser or 'curl --cacert' that trusts this certificate accepts the web UI and the "
+	 "REST API on every node and floating IP.",
+	 NULL, cli_certificate_show, NULL},
+	{"certificate renew", "", 0, 0, "give the cluster a new certificate authority",
+	 "The authority covers the present names and networks of the cluster. The API servers "
+	 "replace their generated certificates, and every client must then trust the new "
+	 "authority. All nodes except the witness must be reachable.",
+	 yes_options, cli_certificate_renew, NULL},
 	{"keygen", "FILE", 1, 1, "create a cluster key",
 	 "Copy the key file to every node. With --rotate, the old key stays valid, so that the "
 	 "nodes can be updated one at a time.",

@@ -90,7 +90,8 @@ static const struct {
 	  "may reboot", "timeouts", "script run"}},
 	{"Data and sites", {"volume", "postgres", "site"}},
 	{"Setup and configuration",
-	 {"setup", "join", "config", "disk", "token", "keygen", "backup", "restore"}},
+	 {"setup", "join", "config", "disk", "token", "certificate", "keygen", "backup",
+	  "restore"}},
 	{"Testing and support", {"simulate", "drill", "report", "version", "help"}},
 	{"Migration from Pacemaker, keepalived or CLUSTERPRO", {"import", "observe", "cutover"}},
 };

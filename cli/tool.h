@@ -30,6 +30,7 @@ json_t *tool_run_and_parse_json(struct cli *cli, char *const argv[], const json_
 
 void config_suggest_detection_time(FILE *out, const json_t *status);
 
+cli_function cli_certificate_show, cli_certificate_renew;
 cli_function cli_run_setup_tool, cli_config_ticket, cli_run_archive_tool, cli_node_remove;
 
 /*

@@ -7,6 +7,7 @@
 
 #include "include/proc.h"
 #include "rest/privsep_internal.h"
+#include "rest/issuer.h"
 #include "rest/login.h"
 #include "lib/util/address.h"
 #include "lib/util/backoff.h"
@@ -18,6 +19,7 @@
 #include <fcntl.h>
 #include <gnutls/crypto.h>
 #include <grp.h>
+#include <libgen.h>
 #include <linux/capability.h>
 #include <signal.h>
 #include <string.h>
@@ -564,7 +566,9 @@ static int spawn_gateway(struct privsep *privsep, const struct settings *setting
 static void start_reload(struct privsep *privsep);
 static void schedule_gateway_restart(struct privsep *privsep);
 
-#define DAY_US (24 * 3600 * USEC_PER_SEC)
+#define DAY_US		     (24 * 3600 * USEC_PER_SEC)
+#define CERTIFICATE_SOON_US  (500 * USEC_PER_MSEC)
+#define CERTIFICATE_RETRY_US (3 * USEC_PER_SEC)
 
 /* Replaces *source with a new one-shot timer. */
 static int arm_oneshot_timer(struct privsep *privsep, sd_event_source **source, uint64_t us,
@@ -602,15 +606,11 @@ static void finish_reload(struct privsep *privsep)
 		start_reload(privsep);
 }
 
-static void start_reload(struct privsep *privsep)
+/* `path` is as for settings_load(). */
+static void start_successor(struct privsep *privsep, const char *path)
 {
-	int r;
+	int r = settings_load(path, privsep->settings, &privsep->successor);
 
-	privsep->reload = !privsep->ready || privsep->successor;
-	if (privsep->reload || privsep->stopping)
-		return;
-	(void)sd_notify(0, "RELOADING=1\nSTATUS=Reading the settings");
-	r = settings_load(privsep->options->config_path, privsep->settings, &privsep->successor);
 	if (r >= 0)
 		r = spawn_gateway(privsep, privsep->successor);
 	if (r >= 0)
@@ -618,6 +618,62 @@ static void start_reload(struct privsep *privsep)
 	log_err("cannot reload the settings: %s. The previous settings remain in effect",
 		strerror(-r));
 	finish_reload(privsep);
+}
+
+static void start_reload(struct privsep *privsep)
+{
+	privsep->reload = !privsep->ready || privsep->successor;
+	if (privsep->reload || privsep->stopping)
+		return;
+	(void)sd_notify(0, "RELOADING=1\nSTATUS=Reading the settings");
+	start_successor(privsep, privsep->options->config_path);
+}
+
+/* ---- The certificate ---- */
+
+static int on_certificate_timer(sd_event_source *, uint64_t, void *userdata)
+{
+	struct privsep *privsep = userdata;
+	struct issuer_result result = {.incomplete = true};
+
+	if (!privsep->successor && !privsep->stopping)
+		result = issuer_update_certificate(privsep->settings->config);
+	if (result.replaced)
+		start_successor(privsep, NULL);
+	else if (!result.incomplete)
+		certificate_check_expiry(privsep->settings->config,
+					 &privsep->settings->certificate);
+	return arm_oneshot_timer(privsep, &privsep->certificate_timer,
+				 result.incomplete ? CERTIFICATE_RETRY_US : DAY_US,
+				 on_certificate_timer, privsep);
+}
+
+static int on_directory_change(sd_event_source *, const struct inotify_event *, void *userdata)
+{
+	struct privsep *privsep = userdata;
+
+	return arm_oneshot_timer(privsep, &privsep->certificate_timer, CERTIFICATE_SOON_US,
+				 on_certificate_timer, privsep);
+}
+
+/* The authority and the configuration with the floating IPs lie beside the cluster key. */
+static void watch_certificate(struct privsep *privsep)
+{
+	_cleanup_free_ char *path = strdup(privsep->settings->config->cluster_key);
+	sd_event_source *old = TAKE_PTR(privsep->directory_watch);
+	int r = path ? sd_event_add_inotify(privsep->event, &privsep->directory_watch,
+					    dirname(path), IN_MOVED_TO | IN_CLOSE_WRITE,
+					    on_directory_change, privsep)
+		     : -ENOMEM;
+
+	sd_event_source_disable_unref(old);
+	if (r < 0 && r != -ENOENT)
+		log_warning("cannot watch the directory of the cluster key: %s. After adding a "
+			    "floating IP, run: systemctl reload holdfast-rest",
+			    strerror(-r));
+	/* The directory may have changed while the settings were loaded. */
+	if (!old || privsep->settings->is_certificate_incomplete)
+		(void)on_directory_change(NULL, NULL, privsep);
 }
 
 /* ---- Gateway startup and exit ---- */
@@ -647,17 +703,8 @@ static void handle_gateway_ready(struct gateway_process *g)
 		 settings_format_endpoint(privsep->settings->config,
 					  privsep->settings->config->port, name));
 	privsep->ready = true;
+	watch_certificate(privsep);
 	finish_reload(privsep);
-}
-
-/* Warns if the certificate expires soon. This runs daily, because the server may run for months. */
-static int on_certificate_timer(sd_event_source *, uint64_t, void *userdata)
-{
-	struct privsep *privsep = userdata;
-
-	certificate_check_expiry(privsep->settings->config, &privsep->settings->certificate);
-	return arm_oneshot_timer(privsep, &privsep->certificate_timer, DAY_US, on_certificate_timer,
-				 privsep);
 }
 
 static int on_restart_timer(sd_event_source *, uint64_t, void *userdata)
@@ -797,9 +844,6 @@ static int run_event_loop(struct privsep *privsep)
 	if (r >= 0)
 		r = spawn_gateway(privsep, privsep->settings);
 	if (r >= 0)
-		r = arm_oneshot_timer(privsep, &privsep->certificate_timer, DAY_US,
-				      on_certificate_timer, privsep);
-	if (r >= 0)
 		r = sd_event_loop(privsep->event);
 	if (r < 0)
 		log_err("exiting: %s", strerror(-r));
@@ -824,6 +868,7 @@ static void cleanup_privsep(struct privsep *privsep)
 		sd_event_source_disable_unref(privsep->signals[i]);
 	sd_event_source_disable_unref(privsep->restart);
 	sd_event_source_disable_unref(privsep->certificate_timer);
+	sd_event_source_disable_unref(privsep->directory_watch);
 	sd_event_unref(privsep->event);
 	(void)settings_free(privsep->settings);
 	(void)settings_free(privsep->successor);

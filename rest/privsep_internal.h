@@ -81,7 +81,8 @@ struct privsep {
 	uint8_t lockout_key[LOCKOUT_KEY_SIZE];
 	struct log_ratelimit malformed;
 	sd_event_source *signals[PRIVSEP_SIGNALS], *restart;
-	sd_event_source *certificate_timer; /* Checks the certificate's expiry daily. */
+	sd_event_source *certificate_timer; /* Checks the certificate, at least daily. */
+	sd_event_source *directory_watch;   /* On the directory of the cluster key. */
 	uint64_t backoff_us;
 	bool ready; /* At least one gateway has become ready. */
 	/* A reload was requested during startup or another reload, and will run afterwards. */

@@ -5,6 +5,7 @@
 #include "include/config_key.h"
 #include "lib/util/address.h"
 #include "lib/util/log.h"
+#include "rest/issuer.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -175,6 +176,15 @@ static int read_config(const char *path, struct rest_config **ret)
 	return r;
 }
 
+/* An edit of the file takes effect only when the administrator reloads the server. */
+static int copy_config(const struct rest_config *config, struct rest_config **ret)
+{
+	_cleanup_free_ char *text = rest_config_format(config);
+	struct config_report report = {0};
+
+	return text ? rest_config_parse(text, REST_CONFIG_PATH, &report, ret) : -ENOMEM;
+}
+
 static int load_user_groups(struct settings *s, const char *user)
 {
 	int n = 32;
@@ -275,18 +285,23 @@ int settings_load(const char *path, const struct settings *old, struct settings 
 	if (!s)
 		return -ENOMEM;
 	memset(s->listen_fd, -1, sizeof s->listen_fd);
-	r = read_config(path, &s->config);
+	assert(path || old);
+	r = path ? read_config(path, &s->config) : copy_config(old->config, &s->config);
 	assert(r < 0 || s->config);
 	if (r >= 0)
 		r = resolve_gateway_user(s);
+	if (r >= 0 && path)
+		s->is_certificate_incomplete = issuer_update_certificate(s->config).incomplete;
 	if (r >= 0)
 		r = certificate_load(s->config, &s->certificate);
 	if (r >= 0)
 		r = open_listeners(s, old);
-	if (r >= 0)
+	if (r >= 0 && path)
 		r = token_derive_key(s->config->cluster_key, s->token_key);
 	if (r < 0)
 		return r;
+	if (!path)
+		memcpy(s->token_key, old->token_key, TOKEN_KEY_SIZE);
 	check_access_groups_exist(s->config);
 	*ret = TAKE_PTR(s);
 	return 0;

@@ -21,12 +21,13 @@ struct settings {
 	gid_t gid, *groups;
 	int n_groups;
 	uint8_t token_key[TOKEN_KEY_SIZE];
+	bool is_certificate_incomplete; /* See struct issuer_result. */
 };
 
 /*
  * Loads the settings. `old` holds the active settings, or is NULL. Their listening sockets are
  * reused if the address and port are unchanged. Errors are logged and returned as -errno, for
- * settings_exit_code().
+ * settings_exit_code(). If `path` is NULL, only the certificate differs from `old`.
  */
 _must_check_ int settings_load(const char *path, const struct settings *old, struct settings **ret);
 struct settings *settings_free(struct settings *settings); /* Always returns NULL. */

@@ -80,6 +80,8 @@ static const struct {
 	{"TokenCreate", .handle = handle_token_create},
 	{"TokenRevoke", .handle = handle_token_revoke},
 	{"TokenList", .handle = handle_token_list},
+	{"AuthorityGet", .handle = handle_authority_get},
+	{"AuthorityPut", .handle = handle_authority_put},
 	{"SessionEnd", .handle = handle_session_end},
 	{"SessionList", .handle = handle_session_list},
 	/* Client requests that the manager validates before holdfastd executes them. */

@@ -17,6 +17,7 @@
 #include "include/config_values.h"
 #include "include/status.h"
 #include "lib/util/address.h"
+#include "lib/util/authority_file.h"
 #include "lib/util/confwrite.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"
@@ -545,6 +546,8 @@ static int hand_over_files(struct new_node *s)
 
 	if (r < 0)
 		return r;
+	if (s->with_cluster_key) /* The machine is a witness. */
+		(void)json_object_del(s->files, AUTHORITY_FILE);
 	if (s->txn.text &&
 	    json_object_set_new(s->files, SETUP_CONFIG, json_string(s->txn.text)) < 0)
 		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -ENOMEM, "out of memory");

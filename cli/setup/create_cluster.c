@@ -8,6 +8,7 @@
 #include "include/config.h"
 #include "include/hb.h"
 #include "lib/util/address.h"
+#include "lib/util/authority_file.h"
 #include "lib/util/echo.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"
@@ -167,12 +168,14 @@ static int prompt_arbiter(struct setup_state *setup)
 static int prompt_cluster_settings(struct setup_state *setup)
 {
 	const char *nodes = setup_get_option(setup->options, "nodes");
+	unsigned int minimum = setup_get_option(setup->options, "witness") ? 3 : 2;
 	int r;
 
-	setup->node_count = 2;
-	if (nodes && parse_u64(nodes, 2, NODES_MAX, &setup->node_count) < 0)
+	setup->node_count = minimum;
+	if (nodes && parse_u64(nodes, minimum, NODES_MAX, &setup->node_count) < 0)
 		return set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
-				  "--nodes: a cluster must have 2 to %d nodes", NODES_MAX);
+				  "--nodes: a cluster must have %u to %d nodes%s", minimum,
+				  NODES_MAX, minimum > 2 ? ", including the witness" : "");
 	r = prompt_cluster_name(setup);
 	if (r >= 0)
 		r = prompt_floating_ip(setup);
@@ -223,13 +226,51 @@ static int check_witness_is_useful(struct setup_state *setup, const struct machi
 	if (setup->node_count == 2)
 		return set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 				  "%s cannot be a witness, because the cluster needs two nodes "
-				  "beside it. Use: holdfast setup --nodes 3",
+				  "beside it. Use: holdfast setup --witness",
 				  machine->name);
 	if (find_witness(&setup->plan))
 		return set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, -EEXIST,
 				  "the cluster already has a witness. Join %s without --witness",
 				  machine->name);
 	return 0;
+}
+
+/* With --witness, the last code is that of the witness. */
+static bool is_witness_next(const struct setup_state *setup)
+{
+	return setup_get_option(setup->options, "witness") &&
+	       setup->plan.n_nodes + 1U == setup->node_count;
+}
+
+/*
+ * The machine states its own role, so one that is meant to be the witness could ask for the cluster
+ * key. The administrator decides, with --witness, --yes or an answer.
+ */
+static int check_role(struct setup_state *setup, const struct machine *machine)
+{
+	char prompt[SETUP_ANSWER_SIZE], line[SETUP_ANSWER_SIZE] = "";
+
+	if (setup_get_option(setup->options, "witness"))
+		return machine->witness == is_witness_next(setup)
+			       ? 0
+			       : set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+					    "%s has used the code of %s. Run each printed command "
+					    "on the machine that it names",
+					    machine->name,
+					    machine->witness ? "a node" : "the witness");
+	if (machine->witness || setup->node_count == 2 || find_witness(&setup->plan) ||
+	    !setup->options->interactive)
+		return 0;
+	(void)snprintf(prompt, sizeof prompt,
+		       "%s at %s asks to be a node, not the witness. Give it the cluster key, and "
+		       "so root access to all nodes? [y/N]",
+		       machine->name, machine->remote_address);
+	if (prompt_read_line(prompt, false, line) >= 0 && (*line == 'y' || *line == 'Y'))
+		return 0;
+	return set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
+			  "%s was not admitted as a node. To make it the witness, run 'holdfast "
+			  "join' there with --witness and the next code",
+			  machine->name);
 }
 
 static void warn_about_clock_skew(const struct machine *machine)
@@ -260,6 +301,8 @@ static int admit_joiner(struct setup_state *setup, struct join_connection *joine
 
 	if (r >= 0)
 		r = check_node_name_unique(setup, machine);
+	if (r >= 0)
+		r = check_role(setup, machine);
 	if (r >= 0 && machine->witness)
 		r = check_witness_is_useful(setup, machine);
 	if (r >= 0) {
@@ -281,10 +324,13 @@ static int admit_joiner(struct setup_state *setup, struct join_connection *joine
 static int invite_next_node(struct setup_state *setup)
 {
 	struct join_connection joiner = {0};
-	const struct invitation invitation = {
-		.target = setup->node_count == 2 ? "the other node" : "one of the other nodes",
-		.address = get_address_for_join_command(setup)->text,
-		.port = SETUP_PORT};
+	const struct invitation invitation = {.target = is_witness_next(setup) ? "the witness"
+							: setup->node_count == 2
+								? "the other node"
+								: "one of the other nodes",
+					      .address = get_address_for_join_command(setup)->text,
+					      .port = SETUP_PORT,
+					      .witness = is_witness_next(setup)};
 	int r = join_invite_machine(&invitation, &joiner, setup->errmsg);
 
 	if (r >= 0 && admit_joiner(setup, &joiner) < 0)
@@ -457,13 +503,15 @@ static int generate_cluster_key(json_t *files, char errmsg[SETUP_ERRMSG_SIZE])
 	return json_object_set_new(files, SETUP_KEY, json_string(text));
 }
 
-static int generate_config_file(const struct cluster_plan *plan, json_t *files,
-				char errmsg[SETUP_ERRMSG_SIZE])
+static int generate_config_and_authority(const struct cluster_plan *plan, json_t *files,
+					 char errmsg[SETUP_ERRMSG_SIZE])
 {
 	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
 	_cleanup_free_ char *text = plan_format_config(plan);
 	struct config *config = NULL;
 	int r = report && text ? config_load_text(SETUP_CONFIG, text, &config, report) : -ENOMEM;
+	json_auto_t *authority =
+		r < 0 ? NULL : authority_generate(config, plan->node, plan->n_nodes, NULL);
 
 	(void)config_free(config);
 	if (r < 0 && report)
@@ -471,6 +519,9 @@ static int generate_config_file(const struct cluster_plan *plan, json_t *files,
 	if (r < 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r,
 				  "the configuration of the new cluster has errors: see above");
+	if (json_object_set(files, AUTHORITY_FILE, authority) < 0)
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -EIO,
+				  "cannot generate the certificate authority");
 	return json_object_set_new(files, SETUP_CONFIG, json_string(text));
 }
 
@@ -519,7 +570,7 @@ static int write_files_on_all_nodes(struct setup_state *setup)
 	if (r >= 0)
 		r = witness_generate_key(setup->plan.witness_key, setup->errmsg);
 	if (r >= 0)
-		r = generate_config_file(&setup->plan, files, setup->errmsg);
+		r = generate_config_and_authority(&setup->plan, files, setup->errmsg);
 	if (r >= 0 && find_witness(&setup->plan))
 		r = test_and_admit_witness(setup, files);
 	add_bmc_password_files(&setup->plan, files);

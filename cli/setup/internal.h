@@ -129,6 +129,8 @@ struct machine {
  */
 _must_check_ int machine_inspect_local(bool require_unconfigured, struct machine *ret,
 				       char errmsg[SETUP_ERRMSG_SIZE]);
+/* Collects only the addresses. Returns 0 or -errno. */
+_must_check_ int machine_collect_addresses(struct machine *machine);
 /* Finds the default gateway and its interface. Both are empty if there is none. */
 void machine_find_gateway(char ret[INET6_ADDRSTRLEN], char ret_interface[IF_NAMESIZE]);
 bool machine_has_address(const struct machine *machine, const char *address);
@@ -277,6 +279,15 @@ _must_check_ int witness_test_service(const struct new_witness *witness,
 _must_check_ int witness_hand_over_ticket(const struct new_witness *witness,
 					  char errmsg[SETUP_ERRMSG_SIZE]);
 
+/* ---- authority.c ---- */
+
+/*
+ * Returns the text of a new authority's file as a JSON string, or NULL. The authority covers the
+ * nodes and floating IPs of `config`, and the networks of `machines`. `ret_names` may be NULL.
+ */
+json_t *authority_generate(const struct config *config, const struct machine *machines, size_t n,
+			   json_t **ret_names);
+
 /* ---- TLS in an unprivileged process ---- */
 
 int tunnel_main(void);
@@ -357,6 +368,7 @@ int setup_main(const struct setup_options *options);
 int join_main(const struct setup_options *options);
 int node_replace_main(const struct setup_options *options);
 int node_add_main(const struct setup_options *options);
+int authority_renew_main(const struct setup_options *options);
 int witness_ticket_main(const struct setup_options *options);
 
 #endif

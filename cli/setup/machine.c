@@ -72,6 +72,19 @@ static void collect_ipv6_addresses(struct machine *machine)
 		(void)fclose(file);
 }
 
+int machine_collect_addresses(struct machine *machine)
+{
+	struct ifaddrs *all = NULL;
+
+	if (getifaddrs(&all) < 0)
+		return -errno;
+	for (const struct ifaddrs *i = all; i; i = i->ifa_next)
+		collect_ipv4_address(machine, i);
+	freeifaddrs(all);
+	collect_ipv6_addresses(machine);
+	return 0;
+}
+
 static int mark_addresses_sharing_a_device(struct machine *machine)
 {
 	int interfaces[ADDRESSES_MAX] = {0};
@@ -158,7 +171,6 @@ static bool was_removed_from_cluster(void)
 int machine_inspect_local(bool require_unconfigured, struct machine *ret,
 			  char errmsg[SETUP_ERRMSG_SIZE])
 {
-	struct ifaddrs *all = NULL;
 	int r;
 
 	*ret = (struct machine){0};
@@ -172,13 +184,10 @@ int machine_inspect_local(bool require_unconfigured, struct machine *ret,
 			"this machine is already in a cluster: " SETUP_DIRECTORY "/" SETUP_CONFIG
 			" exists. To change that cluster: "
 			"holdfast config apply. To start over, stop holdfast and rename the file");
-	if (getifaddrs(&all) < 0)
-		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -errno,
-				  "cannot read the addresses: %s", strerror(errno));
-	for (const struct ifaddrs *i = all; i; i = i->ifa_next)
-		collect_ipv4_address(ret, i);
-	freeifaddrs(all);
-	collect_ipv6_addresses(ret);
+	r = machine_collect_addresses(ret);
+	if (r < 0)
+		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, r, "cannot read the addresses: %s",
+				  strerror(-r));
 	if (ret->n_addresses == 0)
 		return set_errmsg(errmsg, SETUP_ERRMSG_SIZE, -ENETDOWN,
 				  "no interface has an address. Connect this machine to a network");

@@ -48,6 +48,8 @@ int main(int argc, char **argv)
 		return node_replace_main(&options);
 	if (strcmp(command, "add") == 0)
 		return node_add_main(&options);
+	if (strcmp(command, "authority") == 0)
+		return authority_renew_main(&options);
 	if (strcmp(command, "ticket") == 0)
 		return witness_ticket_main(&options);
 	(void)fputs("holdfast-setup is an internal helper of holdfast(8); do not run it directly\n",

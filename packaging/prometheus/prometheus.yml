@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # An example for /etc/prometheus/prometheus.yml, with one job per cluster that lists all its nodes.
-# The user only needs read permission (the group holdfast-view on the nodes). holdfast.pem contains
-# the certificates of all nodes. See holdfast-rest(8).
+# The user only needs read permission (the group holdfast-view on the nodes). holdfast.pem is the
+# output of `holdfast certificate show`. See holdfast-rest(8).
 scrape_configs:
   - job_name: my-cluster
     scheme: https

@@ -372,6 +372,10 @@ def test_ups(pair):
     pair.write('n1', '/etc/nut/ups.seq', 'ups.status: OL\nTIMER 1\n')
     with Guide(pair, 'ups.md') as guide:
         guide.substitute('usbhid-ups\nport = auto', 'dummy-ups\nport = ups.seq')
+        guide.through('Set up the NUT server')
+        # The nodes have no SSH server.
+        pair.write('n2', '/root/copy', pair.path('n1', '/etc/nut/upsmon.conf').read_text())
+        guide.substitute('ssh n1 tail -n 2 /etc/nut/upsmon.conf', 'tail -n 2 copy')
     before = starts(pair, 'n1')
     pair.run('n1', 'systemctl disable nut-monitor nut.target; systemctl mask nut-server')
     pair.write('n1', '/etc/nut/ups.seq', 'ups.status: OB LB\nTIMER 1\n')
@@ -425,6 +429,7 @@ def test_monitoring(pair):
     for node in pair.names:
         pair.write(node, '/usr/bin/mail', '#!/bin/sh\n{ echo "$@"; cat; } | logger -t mail\n')
         pair.run(node, 'chmod 755 /usr/bin/mail; useradd nagios')
+    pair.run('n1', 'holdfast certificate renew --yes')
     with Guide(pair, 'monitoring.md'):
         pass
     pair.die('n2')
@@ -446,7 +451,6 @@ def test_access_upgrade_and_uninstall(pair):
         pair.run('n1', 'runuser -u alice holdfast status; runuser -u bob holdfast timeouts reset')
         pair.run('n1', 'runuser -u alice holdfast group stop web', status=77)
         pair.run('n2', 'systemctl start holdfast-rest')
-        pair.wait_for('n1', f'{CURL} --insecure https://10.0.0.2:29009/healthz')
         assert '"services"' in guide.through('Give a script an API token')
         guide.step()
         shutil.copy(key, pair.path('n2', '/etc/holdfast/key'))

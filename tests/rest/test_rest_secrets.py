@@ -54,7 +54,8 @@ print(json.dumps(s.makefile(errors='replace').read()))
 OCF_RESOURCES = ('ocf-start', 'ocf-monitor', 'ocf-stop', 'clone-start')
 QUERIES = '''GetStatus GetConfig GetEvents Explain GetFailovers GetAvailability GetPrediction
 RatioGet FenceStatus FenceHistory
-    VolumeList SiteList SiteStatus JobList AccountList ConfigState ConfigGet GetBackup GetReport'''
+    VolumeList SiteList SiteStatus JobList AccountList ConfigState ConfigGet GetBackup GetReport
+    AuthorityGet SessionList'''
 
 
 def marker(place):

@@ -241,6 +241,8 @@ static const struct varlink_method methods[] = {
 	{METHOD("TokenCreate"), VARLINK_ACCESS_ADMIN, forward_job_request},
 	{METHOD("TokenRevoke"), VARLINK_ACCESS_ADMIN, forward_job_request},
 	{METHOD("TokenList"), VARLINK_ACCESS_VIEW, forward_short_query},
+	{METHOD("AuthorityGet"), VARLINK_ACCESS_VIEW, forward_short_query},
+	{METHOD("AuthorityPut"), VARLINK_ACCESS_ADMIN, forward_long_query},
 	{METHOD("SessionEnd"), VARLINK_ACCESS_OPERATE, forward_long_query},
 	{METHOD("SessionList"), VARLINK_ACCESS_VIEW, forward_short_query},
 	{METHOD("DatabaseStep"), VARLINK_ACCESS_ADMIN, method_database_step},
