@@ -56,9 +56,18 @@ def join(c, invitation, node, command, options='', answers=None):
 
 
 def test_quick_start(use_cluster):
-    c = use_cluster(StockMachines(holdfast=None)).up()
+    c = use_cluster(StockMachines(3, holdfast=None)).up()
     with Guide(c, 'quick-start.md') as guide:
-        join(c, guide.custom(), 'n2', guide.custom())
+        guide.blocks.pop()  # the variant with an arbiter
+        terminals = [c.terminal('n1', guide.custom())]
+        for node in 'n2', 'n3':
+            code = terminals[0].expect(r'code: (\S+)\s')[1]
+            terminals.append(c.terminal(node, guide.custom()))
+            terminals[-1].expect('(?i)code.*: ')
+            terminals[-1].child.sendline(code)
+        for terminal in terminals:
+            assert terminal.finish() == 0, terminal.output
+        c.witness_keys = {'n3': None}
         place(c, 'main', 'n1')
         guide.through('Check the status')
         c.die('n1')
@@ -67,6 +76,14 @@ def test_quick_start(use_cluster):
         c.wait_healthy()
         assert c.group('n1', 'main')['current'] == 'n2'
     c.wait_group('n1', 'main', current=['n1'])
+
+
+def test_quick_start_with_two_machines(use_cluster):
+    c = use_cluster(StockMachines()).up()
+    join(c, Guide(c, 'quick-start.md').blocks[-1].text, 'n2', 'holdfast join 10.0.0.1')
+    place(c, 'main', 'n1')
+    c.die('n1')
+    c.wait_for('client', f'{PING} 10.0.0.100')
 
 
 def test_configuration_and_floating_ips(pair):
