@@ -433,7 +433,14 @@ bool resources_is_upgrading(const struct resources *resources, uint16_t index);
  * without a network (G97).
  */
 void resources_on_lease_lost(struct resources *resources);
-/* Lets the connections continue that the group has closed while it was parked (K25). */
+/*
+ * Freezes the instances of a group that has been parked (L44). If one of them is then stopped
+ * without having been thawed, it does not act again.
+ */
+void resources_freeze_group(struct resources *resources, uint16_t group);
+/* Call this only if no other node can have run the group since it was parked. */
+void resources_thaw_group(struct resources *resources, uint16_t group);
+/* Thaws the group, and lets the connections continue that it has closed without a lease (K25). */
 void resources_on_group_resumed(struct resources *resources, uint16_t group);
 
 #endif

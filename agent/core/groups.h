@@ -96,6 +96,8 @@ void reservation_send_readings(struct core *c, uint16_t group);
 ha_time reservation_next_deadline(const struct core *c, uint16_t group);
 /* Records the answer to a reading. Returns false if no parked group is waiting for it. */
 bool reservation_accept_reading(struct core *c, const struct core_event *event);
+/* Whether the latest readings show that no other node has taken the group's disks (L44). */
+bool reservation_rules_out_successor(const struct core *c, uint16_t group);
 /* Whether the group uses no reserved disk, or is parked and has recent good readings of all. */
 bool reservation_contains_group(const struct core *c, uint16_t group);
 /* Like reservation_contains_group(), but the readings were sent in the installed view. */

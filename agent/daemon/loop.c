@@ -191,6 +191,10 @@ static void handle_lease_event(struct agent *agent, const struct event *event)
 		fencing_on_lease_regained(agent->fencing, &agent->bpf.lease_until);
 	if (event->id == EVENT_LEASE_EXPIRED || event->id == EVENT_LEASE_REFUSED)
 		resources_on_lease_lost(agent->resources);
+	if (event->id == EVENT_GROUP_PARKED)
+		resources_freeze_group(agent->resources, event->group);
+	if (event->id == EVENT_PARKING_ENDED && event->arg[1])
+		resources_thaw_group(agent->resources, event->group);
 	if (event->id == EVENT_GROUP_UNPARKED) {
 		monitor_on_group_resumed(agent->monitors, event->group);
 		resources_on_group_resumed(agent->resources, event->group);

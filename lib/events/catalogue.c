@@ -579,11 +579,11 @@ static const struct event_info catalogue[] = {
 	 "{origin} cannot reset TCP connections because holdfast-tcp exited{text}. Restarting it "
 	 "in {0time}. Services and failovers are not affected"},
 	{EVENT_GROUP_PARKED, EVENT_WARNING, "group-parked", {"time limit"},
-	 "group {group} is parked on {node}, which has lost quorum: its traffic is blocked, and it "
+	 "group {group} is parked on {node}, which has lost quorum: it is frozen and blocked, and "
 	 "can resume within {0time}{text}"},
 	{EVENT_GROUP_UNPARKED, EVENT_NOTICE, "group-unparked", {"time for which it was parked"},
 	 "group {group} has resumed on {node} without a restart, after {0time}{text}"},
-	{EVENT_PARKING_ENDED, EVENT_NOTICE, "parking-ended", {"reason"},
+	{EVENT_PARKING_ENDED, EVENT_NOTICE, "parking-ended", {"reason", "thawed for its stop"},
 	 "parked group {group} cannot resume on {node}{text}"},
 	{EVENT_FAILOVER_DELAYED, EVENT_NOTICE, "failover-delayed", {"time limit"},
 	 "group {group} waits up to {0time} for {node}, which may only be paused or cut off{text}"},

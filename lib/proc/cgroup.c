@@ -272,6 +272,15 @@ void cgroup_kill(int home, const char *name)
 		log_warning("cannot terminate the processes of %s: %s", name, strerror(errno));
 }
 
+int cgroup_set_frozen(int home, const char *name, bool frozen)
+{
+	_cleanup_close_ int fd = open_cgroup_file(home, name, "cgroup.freeze", O_WRONLY);
+
+	if (fd < 0)
+		return fd;
+	return write(fd, frozen ? "1" : "0", 1) < 0 ? -errno : 0;
+}
+
 static FILE *open_cgroup_procs(int home, const char *name)
 {
 	int fd = open_cgroup_file(home, name, "cgroup.procs", O_RDONLY);
@@ -435,6 +444,13 @@ static bool wait_until_cgroup_empty(int events, uint64_t limit_us)
 	return true;
 }
 
+bool cgroup_wait_until_empty(int home, const char *name, uint64_t limit_us)
+{
+	_cleanup_close_ int events = cgroup_open_events(home, name);
+
+	return events == -ENOENT || (events >= 0 && wait_until_cgroup_empty(events, limit_us));
+}
+
 /*
  * Returns whether the calling process is in the cgroup `path` or below it. Such a cgroup also
  * contains holdfastd, so it cannot belong to a resource.
@@ -575,8 +591,12 @@ static void move_processes_from_old_cgroup(int home, int from, const char *name)
 	_cleanup_close_ int dir_fd = create_cgroup(home, name);
 	_cleanup_close_ int to = open_cgroup_file(home, name, "cgroup.procs", O_WRONLY);
 	pid_t processes[MOVED_MAX];
+	char parked[NAME_MAX + sizeof "/" CGROUP_PARKED];
 	unsigned int moved;
 
+	/* A move would thaw a parked instance, which another node may have replaced (L44). */
+	(void)snprintf(parked, sizeof parked, "%s/" CGROUP_PARKED, name);
+	cgroup_kill(from, parked);
 	if (cgroup_list_pids(from, name, processes, 1) &&
 	    fsetxattr(dir_fd, ADOPTED_XATTR, "1", 1, 0) < 0)
 		log_warning("cannot mark the cgroup of %s: %s, ignoring", name, strerror(errno));

@@ -17,6 +17,8 @@
 #include <sys/types.h>
 
 #define CGROUP_NAME_SIZE 80
+/* The child cgroup that holds the frozen processes of a parked instance (L44). */
+#define CGROUP_PARKED "holdfast-parked"
 
 /*
  * Opens the base directory for Holdfast's cgroups, creating it if necessary. Each run directory
@@ -111,6 +113,10 @@ bool cgroup_process_has_left(const char *name, pid_t pid);
  * forking.
  */
 void cgroup_kill(int home, const char *name);
+/* Freezes or thaws the cgroup and its children, without waiting. Returns 0 or -errno. */
+int cgroup_set_frozen(int home, const char *name, bool frozen);
+/* Returns false if the cgroup still has a process after `limit_us`. */
+bool cgroup_wait_until_empty(int home, const char *name, uint64_t limit_us);
 /* Removes the cgroup if it is empty. */
 void cgroup_remove(int home, const char *name);
 

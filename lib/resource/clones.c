@@ -144,7 +144,8 @@ static void start_reconcile_if_due(struct resources *r, uint16_t index,
 		reset_reconcile_result(s);
 	if (!resource_get_driver(&r->ctx, cmd.config)->reconcile || r->runs[index].operation ||
 	    i->dirty || !input->lease_valid || input->node_leaving ||
-	    !(input->should_run || i->up) || !ha_time_reached(s->reconcile_at, clock_boottime()))
+	    r->freezers[cmd.number].frozen || !(input->should_run || i->up) ||
+	    !ha_time_reached(s->reconcile_at, clock_boottime()))
 		return;
 	s->reconcile_at = ha_time_add(clock_boottime(), RECONCILE_INTERVAL_US);
 	r->runs[index] = (struct driver_run){.operation = cmd.operation, .number = cmd.number};
@@ -180,7 +181,9 @@ static void run_next_instance_steps(struct resources *r, uint16_t index)
 		input.dependency_down |=
 			resource_get_driver(&r->ctx, resources_config_at(r, index))->reconcile &&
 			!s->may_start;
-		input.blocked = s->filter.wanted && !input.lease_valid &&
+		input.replaced |= freezer_forbids_continuing(r, index);
+		input.blocked = (s->filter.wanted || freezer_forbids_continuing(r, index)) &&
+				!input.lease_valid &&
 				!resources_config_at(r, index)->type->database;
 		step = clone_next_step(&s->instance, &input, clock_boottime());
 		if (step == CLONE_SUCCEEDED || step == CLONE_FAILED)
@@ -192,6 +195,7 @@ static void run_next_instance_steps(struct resources *r, uint16_t index)
 	}
 	r->ctx.instance(index, &input, r->ctx.userdata);
 	primary_filter_update(r, index);
+	freezer_update(r, index);
 	/* The filter could make the check of a parked instance fail. */
 	if (input.node_leaving || (s->filter.wanted && !input.lease_valid))
 		abort_reconcile(r, index);

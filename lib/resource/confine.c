@@ -10,7 +10,7 @@
 #include "lib/util/parse.h"
 
 #include <errno.h>
-#include <seccomp.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -22,43 +22,17 @@
 #define CHECK_MAX_US   (3 * CHECK_US)
 #define CHECK_PAUSE_US 100000
 
-#define LIST_ITEM(family) family,
-
-static int restrict_socket_families(void)
-{
-	static const int families[] = {ISOLATION_UNFILTERED_FAMILIES(LIST_ITEM)};
-	scmp_filter_ctx rules = seccomp_init(SCMP_ACT_ALLOW);
-	/* Without no_new_privs, set-user-ID programs such as sudo keep working. */
-	int r = rules ? seccomp_attr_set(rules, SCMP_FLTATR_CTL_NNP, 0) : -ENOMEM;
-
-	/* A program for another architecture must not be killed. The check finds its sockets. */
-	if (r >= 0)
-		r = seccomp_attr_set(rules, SCMP_FLTATR_ACT_BADARCH, SCMP_ACT_ALLOW);
-	for (size_t i = 0; r >= 0 && i < sizeof families / sizeof *families; i++)
-		r = seccomp_rule_add(rules, SCMP_ACT_ERRNO(EAFNOSUPPORT), SCMP_SYS(socket), 1,
-				     SCMP_A0_32(SCMP_CMP_EQ, (uint32_t)families[i], 0));
-	if (r >= 0)
-		r = seccomp_load(rules);
-	seccomp_release(rules);
-	return r;
-}
-
 const char *confine_this_process(const char *filter)
 {
 	_cleanup_close_ int cgroup = proc_open_cgroup(getpid());
 	bool optional = filter[0] == '-';
 	int r = cgroup < 0 ? cgroup : hb_bpf_is_cgroup_filtered(filter + optional, cgroup);
-	const char *step = "cannot attach the lease filter";
 
 	/* Keep an attached filter, which knows the sockets that it has blocked. */
 	if (r == 0)
 		r = hb_bpf_attach_unit_filter(filter + optional, cgroup);
-	if (r >= 0) {
-		step = "cannot restrict the socket families";
-		r = restrict_socket_families();
-	}
 	errno = -r;
-	return r < 0 && !optional ? step : NULL;
+	return r < 0 && !optional ? "cannot attach the lease filter" : NULL;
 }
 
 enum {
@@ -202,7 +176,9 @@ static const char *filter_instance(char **argv, int cgroup, char buffer[static P
 	if (r < 0)
 		return strerror(-r);
 	/* The agent's own processes are in child cgroups, and do not count. */
-	if (cgroup_list_pids(cgroup, ".", &(pid_t){0}, 1) == 0)
+	if (cgroup_list_pids(cgroup, ".", &(pid_t){0}, 1) == 0 &&
+	    faccessat(cgroup, CGROUP_PARKED, F_OK, 0) < 0 &&
+	    cgroup_list_pids(cgroup, ".", &(pid_t){0}, 1) == 0) /* It may just have been thawed. */
 		return "no process runs in its cgroup";
 	if (cgroup_has_adopted_processes(cgroup))
 		return "it was started by a daemon in another cgroup";

@@ -5,12 +5,11 @@
 /*
  * Applies and verifies isolate_on_quorum_loss (docs/design/kernel.md, K18). The functions run in a
  * job's process, not in holdfastd. The resource layer calls them through struct resource_context,
- * so that only the daemon needs libbpf and libseccomp.
+ * so that only the daemon needs libbpf.
  */
 
 /*
- * Attaches the lease filter that is pinned at `filter` to the cgroup of this process, and denies
- * this process and its descendants the socket families that the filter does not see. Returns NULL,
+ * Attaches the lease filter that is pinned at `filter` to the cgroup of this process. Returns NULL,
  * or the step that has failed, with errno set. If `filter` has the prefix "-", a failure is
  * ignored, so that it cannot prevent a stop.
  */

@@ -20,6 +20,10 @@
 /* the periodic check and repair of a clone instance (G48) */
 #define OPERATION_RECONCILE (OPERATION_PROBE | OPERATION_INSTANCE)
 
+/* The children of a resource's cgroup in which probes, and promotions and demotions, run. */
+#define PROBE_CGROUP "look"
+#define ROLE_CGROUP  "role"
+
 /* The operation that the driver of one resource is executing. */
 struct driver_run {
 	uint32_t operation; /* ID of the pending operation; 0: none */
@@ -69,6 +73,18 @@ struct probe_history {
 struct reservation_jobs {
 	uint32_t reading, flush; /* job IDs; 0: none */
 	ha_time sent_at;	 /* of the core's request for `reading` */
+};
+
+/* The jobs of lib/resource/freeze_job.h. */
+enum freeze_action { FREEZE_NOTHING, FREEZE_HOLD, FREEZE_THAW, FREEZE_SEAL, FREEZE_KILL };
+
+/* The instance of a parked group (freezer.c). */
+struct freezer {
+	bool frozen; /* The instance may be frozen. This is always true while `job` runs. */
+	enum freeze_action wanted, action;
+	uint32_t job; /* that performs `action`; 0: none */
+	/* The operation that begins when `frozen` ends. A reload invalidates its pointers. */
+	struct resource_command waiting;
 };
 
 /* The lease filter of a promoted instance (primary_filter.c). */
@@ -165,6 +181,7 @@ struct resources {
 	struct probe_history probe_history[RESOURCES_MAX];   /* by resource number */
 	struct instance_life lives[RESOURCES_MAX];	     /* by resource number */
 	struct reservation_jobs reservations[RESOURCES_MAX]; /* by resource number */
+	struct freezer freezers[RESOURCES_MAX];		     /* by resource number */
 	bool logged_no_cgroups;
 	struct unmanaged_scan *unmanaged;
 	sd_event_source *probe_timer;	/* NULL while no probe waits for its repetition */
@@ -195,6 +212,9 @@ struct resource_command resources_make_command(struct resources *r, uint16_t ind
 					       uint32_t operation);
 /* Begins a start, stop, promotion or demotion. */
 void resources_begin_operation(struct resources *r, struct resource_command *cmd, uint16_t index);
+/* Calls the driver for an operation that has had to wait for a job. */
+void resources_resume_operation(struct resources *r, uint16_t index,
+				const struct resource_command *saved);
 void resources_abort_operation(struct resources *r, uint16_t index, uint32_t operation);
 /* Watches the processes of a resource that a previous daemon started, unless already watched. */
 void resources_resume_process_watch(struct resources *r, uint16_t index);
@@ -248,6 +268,23 @@ bool unit_follow_defer_loss(struct resources *r, uint16_t index);
  */
 uint16_t unit_follow_end_upgrade(struct resources *r, uint32_t job, const struct proc_result *end);
 void unit_follow_cancel(struct resources *r, uint16_t index);
+
+/* ---- freezer.c (L44) ---- */
+/* Starts the next job, or the operation that has waited, if that is due. */
+void freezer_update(struct resources *r, uint16_t index);
+void freezer_thaw(struct resources *r, uint16_t index);
+/* Whether the instance is frozen, and the core has not allowed it to continue. */
+bool freezer_forbids_continuing(const struct resources *r, uint16_t index);
+/*
+ * Returns true if the operation must wait, and then passes it to resources_resume_operation()
+ * later. A stop or demotion ends the frozen state.
+ */
+bool freezer_defer_operation(struct resources *r, uint16_t index,
+			     const struct resource_command *cmd);
+/* Ends the frozen state. Returns true if the operation was waiting; the caller then fails it. */
+bool freezer_abort_operation(struct resources *r, uint16_t index, uint32_t operation);
+/* Finds the instances that a previous daemon has left frozen. */
+void freezer_restore_state(struct resources *r);
 
 /* ---- Clones (G40 to G47) ---- */
 void clones_execute_action(struct resources *r, const struct core_action *action);

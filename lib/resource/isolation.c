@@ -76,11 +76,7 @@ static bool is_engine_client(const char *name)
 	return false;
 }
 
-/*
- * The restriction of socket families does not rule out such sockets. It does not apply to a command
- * with the prefix "+", another drop-in can override it, and the unit may have been started without
- * it.
- */
+/* These families reach other machines, but do not pass the lease filter. */
 static bool is_unfiltered_socket(const char *path, char ret[static PROC_TEXT_SIZE])
 {
 	static const char *const unfiltered[] = {"PACKET", "XDP", "LLC",  "TIPC",     "RDS",

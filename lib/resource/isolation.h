@@ -11,25 +11,6 @@
 #include "lib/resource/mounts.h"
 #include "include/proc.h"
 
-#include <sys/socket.h>
-
-/*
- * The socket families that can reach other machines but do not pass the lease filter. X() is called
- * with each of them.
- */
-#define ISOLATION_UNFILTERED_FAMILIES(X) \
-	X(AF_PACKET)                     \
-	X(AF_XDP)                        \
-	X(AF_LLC)                        \
-	X(AF_TIPC)                       \
-	X(AF_RDS)                        \
-	X(AF_SMC)                        \
-	X(AF_IB)                         \
-	X(AF_VSOCK)                      \
-	X(AF_CAN)                        \
-	X(AF_PPPOX)                      \
-	X(AF_BLUETOOTH)
-
 /*
  * Asks systemd for the cgroup of a service, and opens it. Returns a descriptor that the caller
  * closes, -ESRCH if the unit is not active, -ENOENT if it is active without a cgroup, or another

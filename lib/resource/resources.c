@@ -28,9 +28,6 @@
 #define PROBE_TIMEOUT_US (20 * USEC_PER_SEC)
 #define STOP_POLL_US	 (100 * USEC_PER_MSEC)
 #define PROBE_RETRY_US	 USEC_PER_SEC
-/* appended to the resource's cgroup path to give the cgroup of a probe */
-#define PROBE_CGROUP "/look"
-#define ROLE_CGROUP  "/role"
 
 #define LAST_PROCESS_EXITED  "its last process has exited"
 #define TERMINATED_LEFTOVERS "terminated processes that its stop program left running"
@@ -569,11 +566,8 @@ static void call_driver_start_stop(struct resources *r, struct resource_command 
 		handle_driver_result(r, cmd->operation, RESOURCE_RESULT_OK, NULL);
 }
 
-/*
- * Calls the driver for a start that was postponed until the job of verify_before_start() had ended.
- */
-static void resume_deferred_start(struct resources *r, uint16_t index,
-				  const struct resource_command *saved)
+void resources_resume_operation(struct resources *r, uint16_t index,
+				const struct resource_command *saved)
 {
 	struct resource_command cmd = resources_make_command(r, index, saved->operation);
 	struct exec_context context = saved->context;
@@ -581,9 +575,11 @@ static void resume_deferred_start(struct resources *r, uint16_t index,
 	context.group = cmd.context.group;
 	context.resource = cmd.context.resource;
 	cmd.context = context;
+	cmd.stop = saved->stop;
 	cmd.role_change = saved->role_change;
 	cmd.exclusive = saved->exclusive;
-	call_driver_start_stop(r, &cmd);
+	if (!freezer_defer_operation(r, index, &cmd))
+		call_driver_start_stop(r, &cmd);
 }
 
 static void on_verify_job_done(uint32_t job, const struct proc_result *end, void *userdata)
@@ -602,7 +598,7 @@ static void on_verify_job_done(uint32_t job, const struct proc_result *end, void
 	if (index == UINT16_MAX)
 		return;
 	if (v->stage == STAGE_BEFORE && !v->aborted)
-		resume_deferred_start(r, index, &v->cmd);
+		resources_resume_operation(r, index, &v->cmd);
 	else
 		complete_operation(r, v->operation, v->result, v->text);
 	if (v->lost)
@@ -660,7 +656,7 @@ void resources_begin_operation(struct resources *r, struct resource_command *cmd
 		return;
 	}
 	unit_follow_stop(r, index, cmd->context.hung);
-	if (!verify_before_start(r, index, cmd))
+	if (!verify_before_start(r, index, cmd) && !freezer_defer_operation(r, index, cmd))
 		call_driver_start_stop(r, cmd);
 }
 
@@ -669,7 +665,9 @@ void resources_abort_operation(struct resources *r, uint16_t index, uint32_t ope
 	struct resource_command cmd = resources_make_command(r, index, operation);
 	const struct resource_driver *driver = resource_get_driver(&r->ctx, cmd.config);
 
-	if (exec_status_abort_stop(r, index, operation))
+	if (freezer_abort_operation(r, index, operation))
+		handle_driver_result(r, operation, RESOURCE_RESULT_TIMEOUT, "it was still frozen");
+	else if (exec_status_abort_stop(r, index, operation))
 		handle_driver_result(r, operation, RESOURCE_RESULT_TIMEOUT,
 				     "its status program has not confirmed the stop");
 	else if (!verify_abort_job(r, index, operation) && driver->kill(&cmd) == RESOURCE_DONE)
@@ -893,6 +891,9 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 	int k;
 
 	background &= !repeated; /* the core is still waiting for an answer */
+	/* A frozen instance would not answer (L44). */
+	if (r->freezers[cmd.number].wanted == FREEZE_HOLD && !r->runs[index].probe_again)
+		return;
 	if (r->runs[index].operation ||
 	    (cmd.config->everywhere && (resource_get_driver(&r->ctx, cmd.config)->reconcile ||
 					!r->clones[cmd.number].instance.up)))
@@ -1162,7 +1163,7 @@ static void on_program_exit(uint32_t job, const struct proc_result *end, void *u
 int resources_run_program(const struct resource_command *cmd, struct proc_program *program)
 {
 	struct resources *r = cmd->resources;
-	char part[NAME_SIZE + sizeof PROBE_CGROUP], filter[PATH_MAX + 1];
+	char part[NAME_SIZE + sizeof "/" PROBE_CGROUP], filter[PATH_MAX + 1];
 	int k = proc_jobs_check_cgroups(r->ctx.jobs);
 
 	if (k < 0 && !r->logged_no_cgroups) {
@@ -1190,13 +1191,13 @@ int resources_run_program(const struct resource_command *cmd, struct proc_progra
 		 */
 		program->timeout_us = PROBE_TIMEOUT_US;
 		/* A separate cgroup allows killing a hung probe without killing the service. */
-		(void)snprintf(part, sizeof part, "%s" PROBE_CGROUP, cmd->config->name);
+		(void)snprintf(part, sizeof part, "%s/" PROBE_CGROUP, cmd->config->name);
 		program->cgroup = part;
 	}
 	if (cmd->operation & OPERATION_INSTANCE)
 		program->timeout_us = resources_instance_timeout_us(cmd);
 	if (cmd->role_change) {
-		(void)snprintf(part, sizeof part, "%s" ROLE_CGROUP, cmd->config->name);
+		(void)snprintf(part, sizeof part, "%s/" ROLE_CGROUP, cmd->config->name);
 		program->cgroup = part;
 	}
 	k = program->env ? proc_job_start(r->ctx.jobs, program, on_program_exit, r) : -ENOMEM;
@@ -1283,6 +1284,7 @@ void resources_reload(struct resources *r, const struct config *config)
 		if (!is_new[i])
 			continue;
 		r->clones[next] = (struct clone_state){0};
+		r->freezers[next] = (struct freezer){0};
 		verify_cancel_job(r, next);
 		r->monitor_trust[next] = MONITOR_TRUSTED;
 		r->findings[next] = 0;
@@ -1335,8 +1337,10 @@ int resources_new(const struct resource_context *ctx, const char *run_directory,
 		r->lives[i].running_since = clock_boottime();
 	}
 	k = r->marker_dir_fd = run_marker_open_dir(run_directory);
-	if (k >= 0)
+	if (k >= 0) {
 		clones_restore_state(r);
+		freezer_restore_state(r);
+	}
 	for (size_t i = 0; k >= 0 && r->ctx.drivers[i]; i++) {
 		assert(i < RESOURCE_DRIVERS_MAX);
 		if (r->ctx.drivers[i]->init)

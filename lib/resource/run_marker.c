@@ -113,3 +113,21 @@ uint8_t run_marker_load_instance(int fd, const char *resource)
 		return 0;
 	return file >= 0 && read(file, &mark, 1) == 1 ? mark : UINT8_MAX;
 }
+
+#define FROZEN_PREFIX ".frozen-"
+
+int run_marker_set_frozen(int fd, const char *resource, bool frozen)
+{
+	char name[sizeof FROZEN_PREFIX + INSTANCE_SIZE];
+
+	(void)snprintf(name, sizeof name, FROZEN_PREFIX "%s", resource);
+	return frozen ? run_marker_create(fd, name) : run_marker_remove(fd, name);
+}
+
+bool run_marker_is_frozen(int fd, const char *resource)
+{
+	char name[sizeof FROZEN_PREFIX + INSTANCE_SIZE];
+
+	(void)snprintf(name, sizeof name, FROZEN_PREFIX "%s", resource);
+	return run_marker_exists(fd, name);
+}

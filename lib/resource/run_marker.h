@@ -33,6 +33,9 @@ bool run_marker_has_processes(int fd, const char *resource);
 /* Removes the marker after a confirmed stop. Returns 0 or -errno. */
 _must_check_ int run_marker_remove(int fd, const char *resource);
 bool run_marker_exists(int fd, const char *resource);
+/* Records whether the resource's instance may be frozen (L44). Returns 0 or -errno. */
+_must_check_ int run_marker_set_frozen(int fd, const char *resource, bool frozen);
+bool run_marker_is_frozen(int fd, const char *resource);
 /*
  * Calls `visit` for each resource that has a marker, until a call returns a value other than 0.
  * Returns that value, 0, or -errno if the directory cannot be read.

@@ -81,7 +81,7 @@ void systemd_prepare_timer(struct systemd *systemd, const char *unit, const char
 
 /* The `flags` of an isolated unit. */
 #define SYSTEMD_PRIVATE_MOUNTS 1U /* The unit gets its own mount namespace (K24). */
-#define SYSTEMD_BEST_EFFORT    2U /* It keeps all socket families, and may lack the filter (K26). */
+#define SYSTEMD_BEST_EFFORT    2U /* It may run without the filter (K26). */
 
 /*
  * Like systemd_start_stop_unit(), but starts an isolated unit, whose traffic is blocked when the

@@ -3,7 +3,6 @@
  * Configures systemd to attach the BPF lease filter to a unit with isolate_on_quorum_loss
  * (docs/design/kernel.md, K18).
  */
-#include "lib/resource/isolation.h"
 #include "lib/resource/systemd_internal.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"
@@ -14,11 +13,8 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define DROP_IN		    "50-holdfast.conf"
-#define FILE_MAX	    4096
-#define FAMILY_NAME(family) #family " "
-#define RESTRICT_FAMILIES \
-	"RestrictAddressFamilies=~" ISOLATION_UNFILTERED_FAMILIES(FAMILY_NAME) "\n"
+#define DROP_IN	 "50-holdfast.conf"
+#define FILE_MAX 4096
 
 static bool read_triggering_socket(sd_bus_message *m, char ret[static EVENT_TEXT_SIZE])
 {
@@ -71,9 +67,8 @@ static int write_filter_drop_in(const struct systemd *systemd, const char *unit,
 	(void)snprintf(path, sizeof path, "%s/" DROP_IN, directory);
 	n = snprintf(text, sizeof text,
 		     "# By holdfastd, for isolate_on_quorum_loss\n[Service]\n"
-		     "IPIngressFilterPath=%s\nIPEgressFilterPath=%s\n%s%s",
-		     program, program, flags & SYSTEMD_BEST_EFFORT ? "" : RESTRICT_FAMILIES,
-		     flags & SYSTEMD_PRIVATE_MOUNTS ? "PrivateMounts=yes\n" : "");
+		     "IPIngressFilterPath=%s\nIPEgressFilterPath=%s\n%s",
+		     program, program, flags & SYSTEMD_PRIVATE_MOUNTS ? "PrivateMounts=yes\n" : "");
 	if (n < 0 || (size_t)n >= sizeof text)
 		return -ENAMETOOLONG;
 	if (file_load(path, FILE_MAX, &old_text, &size, &mode) >= 0 && strcmp(old_text, text) == 0)

@@ -170,6 +170,8 @@ static int on_resume_due(sd_event_source *, void *userdata)
 		struct instance_life *life = &r->lives[r->runs[i].number];
 		int k = life->resumed ? start_resume_job(r, config, life->running_since) : 0;
 
+		if (life->resumed)
+			freezer_thaw(r, i);
 		life->resumed = false;
 		if (k < 0)
 			log_warning("cannot unblock the connections that resource %s has closed "
@@ -185,10 +187,13 @@ void resources_on_group_resumed(struct resources *r, uint16_t group)
 	for (uint16_t i = 0; i < r->ctx.config->n_resources; i++) {
 		const struct resource_config *config = resources_config_at(r, i);
 
-		if (config->group == group &&
-		    (config->isolated || resources_clone_is_filtered(r, i)) &&
+		if (config->group != group)
+			continue;
+		if ((config->isolated || resources_clone_is_filtered(r, i)) &&
 		    run_marker_exists(r->marker_dir_fd, config->name))
 			r->lives[r->runs[i].number].resumed = true;
+		else
+			freezer_thaw(r, i);
 	}
 	if (!r->resume_source &&
 	    (sd_event_add_defer(r->ctx.event, &r->resume_source, on_resume_due, r) < 0 ||

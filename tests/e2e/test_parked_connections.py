@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests the connections that an isolated service closes while its group is parked (K18, K25)."""
+"""Tests the connections that an isolated service closes without a lease, before a delayed daemon
+has frozen it (K18, K25)."""
 import os
 import signal
 import socket
@@ -15,6 +16,7 @@ from tcp_clients import TcpCluster
 pytestmark = [pytest.mark.root, pytest.mark.netns, pytest.mark.slow]
 
 SIZE = 20000
+LEASE_ENDED = 2  # seconds
 # For each line "connect" or "close" in its FIFO, the service opens a connection, or writes to the
 # connection and closes it. It hands a listener to the test, so no stop aborts its connections, as
 # on a kernel without CONFIG_INET_DIAG_DESTROY.
@@ -103,12 +105,15 @@ class Parked(TcpCluster):
         return self.run_in('n1', 'ss', '-Htn', *selection).stdout
 
     def park_and_close(self, names, blocked):
+        self.signal('n1', signal.SIGSTOP, tree=False)
         for node in blocked:
             self.block(node)
-        self.wait('parking', lambda: all(self.group('n1', name)['parked'] for name in GROUPS))
+        time.sleep(LEASE_ENDED)
         for name in names:
             self.tell(name, 'close')
             self.wait('the close', lambda name=name: self.is_closing(name))
+        self.signal('n1', signal.SIGCONT, tree=False)
+        self.wait('parking', lambda: all(self.group('n1', name)['parked'] for name in GROUPS))
 
     def resume(self):
         for node in self.names:
@@ -178,10 +183,13 @@ def test_download_from_a_unit_continues(use_cluster):
         c.wait_for(owner, 'ss -Hltn sport = 8080 | grep .')
         c.spawn('c', download, log)
         c.wait_for(owner, 'ss -Htn state established sport = 8080 | grep .')
+        c.run(owner, 'systemctl kill --kill-whom=main -s STOP holdfast')
         c.block(owner)
-        c.wait('parking', lambda: c.group(owner, 'app')['parked'])
+        time.sleep(LEASE_ENDED)
         c.run(owner, 'touch /run/reply')
         c.wait_for(owner, 'ss -Htn state fin-wait-1 sport = 8080 | grep .')
+        c.run(owner, 'systemctl kill --kill-whom=main -s CONT holdfast')
+        c.wait('parking', lambda: c.group(owner, 'app')['parked'])
         c.block(owner, False)
         assert int(c.wait('the download', Path(c.dir, log).read_text, 20)) == SIZE
         assert not c.events(owner, 'group-stopping')

@@ -22,13 +22,13 @@ GUIDE_KEYS = 'park_timeout = "1m"; failover_delay = "3s";'
 
 
 @contextlib.contextmanager
-def watched_redis(has_filter=True):
+def watched_redis(has_filter=True, keys=GUIDE_KEYS):
     """Yields the cluster, its primary and its replica. No watchdog may expire meanwhile."""
     with RedisCluster(witnesses=['n3']) as c, contextlib.ExitStack() as cleanup:
         c.prepare(['n1', 'n2'])
         c.has_bpffs = has_filter
         c.groups = c.groups.replace('accept_split_brain_risk = true;', '')
-        c.groups = c.groups.replace('name = "app";', f'name = "app"; {GUIDE_KEYS}')
+        c.groups = c.groups.replace('name = "app";', f'name = "app"; {keys}')
         c.extra = 'lease_margin = "10100ms";'
         c.agent = WATCHDOG_CONFIG.format('/dev/null', 5)
         c.up(start=False)
@@ -54,6 +54,14 @@ def connect(c, namespace, address, timeout):
 
     with concurrent.futures.ThreadPoolExecutor(1) as thread:
         return thread.submit(work).result()
+
+
+def connect_to_unix_socket(c, node):
+    path = c.ask(node, 'config', 'get', 'unixsocket').split()[-1].replace('/var/run/', '/run/')
+    connection = socket.socket(socket.AF_UNIX)
+    connection.settimeout(2)
+    connection.connect(f'/proc/{c.agents[node].pid}/root{path}')
+    return connection
 
 
 def write(connection):
@@ -111,20 +119,41 @@ def test_replaced_primary_accepts_no_write():
     with watched_redis() as (c, old, new), connect(c, old, c.address(old, 0), 2) as local:
         assert write(local) == b'+OK\r\n'
         server = run_id(c, old)
+        unix = connect_to_unix_socket(c, old)
+        assert write(unix) == b'+OK\r\n'
         c.block(old)
         c.serving('n3', [new])
         assert c.group(old, 'app')['parked']
-        assert c.ask(old, 'del', 'open') == '1'  # The Unix socket is not filtered.
         with pytest.raises(TimeoutError):
             write(local)
-        assert c.ask(old, 'exists', 'open') == '0'
+        unix.sendall(b'SET lost yes\r\n')
+        with pytest.raises(TimeoutError):
+            unix.recv(100)
         c.until('a write', lambda: c.ask(None, 'set', 'later', 'yes') == 'OK')
         c.block(old, False)
         since = time.monotonic()
         c.until('the stop', lambda: c.events(old, 'group-offline'))
         assert time.monotonic() - since < 25  # A demotion would hang for 30 s.
+        with unix, contextlib.suppress(ConnectionResetError):
+            assert unix.recv(100) == b''
         check_redundancy(c, 'returned', old)
         assert run_id(c, old) != server and not c.events(old, 'group-unparked')  # G74
+
+
+def test_primary_saves_its_memory_at_park_timeout():
+    with watched_redis(keys='park_timeout = "4s"; failover_delay = "3s";') as (c, old, _):
+        assert c.ask(old, 'config', 'set', 'save', '3600 1') == 'OK'
+        c.put('in-memory')
+        dump = '/'.join(c.ask(old, 'config', 'get', k).split()[-1] for k in ('dir', 'dbfilename'))
+        for node in c.names:
+            c.block(node)
+        c.until('the stop', lambda: c.events(old, 'group-offline'))
+        with open(f'/proc/{c.agents[old].pid}/root{dump}', 'rb') as file:
+            assert b'in-memory' in file.read()
+        for node in c.names:
+            c.block(node, False)
+        c.serving('n3')
+        assert c.ask(None, 'get', 'in-memory') == 'yes'
 
 
 def test_primary_without_a_filter_is_promoted_again_in_place():

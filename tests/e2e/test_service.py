@@ -223,10 +223,9 @@ def test_administrator_who_is_not_root_adds_a_service_after_a_killed_addition(us
 
 @pytest.mark.slow
 def test_programs_and_agents_are_isolated(c):
-    packet_socket = 'import socket; socket.socket(socket.AF_PACKET, socket.SOCK_RAW)'
     for node in 'n1', 'n2':
         c.write(node, AGENT, SCRIPT)
-        c.write(node, '/opt/command', f'python3 -c "{packet_socket}" && exit\nexec {SERVER} $1\n')
+        c.write(node, '/opt/command', f'exec {SERVER} $1\n')
         c.run(node, f'chmod 755 {AGENT}')
     c.write('n1', '/root/new.conf', CLUSTER.replace('groups = (', PROGRAMS))
     c.run('n1', 'holdfast config apply new.conf')
@@ -296,10 +295,10 @@ def test_first_watchdog_service_needs_no_cluster_stop(use_cluster):
     assert 'the kernel blocks' in c.run('n1', ADD)
     owner = c.wait_group('n3', 'app')['current']
     before = c.main_pid(owner)
-    packet_socket = 'python3 -c "import socket; socket.socket(socket.AF_PACKET, socket.SOCK_RAW)"'
-    c.install_unit(f'ExecStartPre={packet_socket}\nExecStart=/bin/sleep 999', 'second')
+    packet_socket = 'import signal, socket; s = socket.socket(socket.AF_PACKET); signal.pause()'
+    c.install_unit(f'ExecStart=python3 -c "{packet_socket}"', 'second')
     output = c.run('n1', 'holdfast service add second --check none')
-    assert 'needs a packet socket' in output and 'the watchdog resets' in output, output
+    assert 'has a PACKET socket' in output and 'the watchdog resets' in output, output
     c.wait_healthy()
     c.refuses(DISABLE_WATCHDOG, 'watchdog')
     c.run('n1', 'holdfast service remove second --yes')

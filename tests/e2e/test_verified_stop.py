@@ -303,16 +303,15 @@ UNITS = {
     'ExecStart=/bin/sh -c "sleep 7003 & exec sleep 7000"',
     'sysv.service': '[Service]\nType=oneshot\nRemainAfterExit=yes\n'
     'ExecStart=DIR/login start su 8001',
-    'dhcp.service': '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=DIR/packet',
-    'privileged.service': '[Service]\nType=notify\nNotifyAccess=all\nExecStart=+DIR/packet stay',
+    'broken.service': '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/false',
+    'dhcp.service': '[Service]\nType=notify\nNotifyAccess=all\nExecStart=DIR/packet',
 }
 PACKET = """#!/usr/bin/python3 -IS
-import os, signal, socket, sys
+import os, signal, socket
 packets = socket.socket(socket.AF_PACKET, socket.SOCK_RAW)
-if sys.argv[1:]:
-    ready = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
-    ready.sendto(b'READY=1', os.environ['NOTIFY_SOCKET'])
-    signal.pause()
+ready = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+ready.sendto(b'READY=1', os.environ['NOTIFY_SOCKET'])
+signal.pause()
 """
 # A service script whose supervisor restarts its server, like mysqld_safe. The stop action ends
 # neither process.
@@ -441,7 +440,7 @@ def test_under_systemd(use_cluster):
             f'"{name}.service"; isolate_on_quorum_loss = true; }}',
             '"n1"',
         )
-        for name in ('dhcp', 'privileged')
+        for name in ('broken', 'dhcp')
     ]
     groups.append(
         group(
@@ -460,9 +459,9 @@ def test_under_systemd(use_cluster):
     for mark in tools.values():
         servers = c.wait('the server', lambda: c.processes_named('sleep', mark))
         assert all(cgroup.startswith('session-') for cgroup in servers.values())
-    wait_event(c, 'n1', 'resource-start-failed', 'dhcp.service has failed', 'journalctl -u')
-    wait_event(c, 'n1', 'leak-found', 'privileged', 'a PACKET socket')
-    for name in ('dhcp-group', 'privileged-group'):
+    wait_event(c, 'n1', 'resource-start-failed', 'broken.service has failed', 'journalctl -u')
+    wait_event(c, 'n1', 'leak-found', 'dhcp', 'a PACKET socket')
+    for name in ('broken-group', 'dhcp-group'):
         c.cli('n1', 'group', 'stop', name)
 
     # The processes stay tracked across a restart of the daemon.

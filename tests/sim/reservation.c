@@ -64,6 +64,15 @@ void sim_reservation_answer(struct world *w, struct node *n, uint32_t resource, 
 	node_post_event(w, n, &event);
 }
 
+static bool has_recent_reading(const struct node *n, uint16_t group)
+{
+	for (uint16_t i = 0; i < n->config.n_resources; i++)
+		if (n->config.resources[i].group == group && n->resource[i].confirmed_us &&
+		    n->core->now.us <= n->resource[i].confirmed_us + 2 * USEC_PER_SEC)
+			return true;
+	return false;
+}
+
 void sim_reservation_on_logged_event(struct world *w, struct node *n, const struct event *e)
 {
 	for (uint16_t i = 0; i < n->config.n_resources; i++) {
@@ -79,6 +88,9 @@ void sim_reservation_on_logged_event(struct world *w, struct node *n, const stru
 			world_report_violation(w, "L43", "n%u resumes %s without a fresh reading",
 					       n->id, n->config.resources[i].name);
 	}
+	if (e->id == EVENT_PARKING_ENDED && e->arg[1] && !has_recent_reading(n, e->group))
+		world_report_violation(w, "L44", "n%u thaws %s without a recent reading", n->id,
+				       n->config.groups[e->group].name);
 }
 
 void sim_reservation_check_watchdog(struct world *w, const struct node *n)

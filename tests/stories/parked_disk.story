@@ -45,6 +45,17 @@ story the watchdog runs during the stop after park_timeout
 	a group with a reserved disk with park_timeout_us=2s; start; set slow[n0]={r1}
 	the network fails for 2100ms; n0.g0.state = GROUP_STOPPING; not the watchdog is fed
 
+story an instance is thawed for its stop only while its disk shows that it has no successor (L44)
+	a group with a reserved disk with park_timeout_us=2s; start; the network fails for 2100ms
+	last PARKING_ENDED has arg[1] 1
+	a group with a reserved disk; start; the network fails for 2s; set reservation_lost={n0}
+	wait 1s; last PARKING_ENDED has arg[1] 0
+	a group with a reserved disk with park_timeout_us=4s; start; the network fails for 1500ms
+	set reservation_silent={n0}; wait 2600ms; last PARKING_ENDED has arg[0] PARK_END_TIMEOUT
+	last PARKING_ENDED has arg[1] 0
+	cluster of 3 with 1 witness; give g0 park_timeout_us=2s; start; the network fails for 2100ms
+	last PARKING_ENDED has arg[1] 0
+
 story an answer from an earlier outage does not count
 	a group with a reserved disk; start; set reservation_silent={n0}; the network fails for 100ms
 	let old = reading_sent_us; wait 2s; restore all; within 200ms g0 on n0; wait 1s

@@ -164,10 +164,9 @@ static void set_unit_state(struct fixture *w, const char *state)
 /* Reads the unit's drop-in directory, as `systemctl daemon-reload` would. */
 static void reload_drop_in(struct fixture *w)
 {
-	bool named =
-		strstr(scratch_read(UNIT ".d/50-holdfast.conf"),
-		       "\n[Service]\nIPIngressFilterPath=" PROGRAM "\nIPEgressFilterPath=" PROGRAM
-		       "\nRestrictAddressFamilies=~AF_PACKET AF_XDP ");
+	bool named = strstr(scratch_read(UNIT ".d/50-holdfast.conf"),
+			    "\n[Service]\nIPIngressFilterPath=" PROGRAM
+			    "\nIPEgressFilterPath=" PROGRAM "\n");
 
 	w->reloads++;
 	w->program = named && !w->overrides_filter ? PROGRAM : w->other_filter;
@@ -626,12 +625,11 @@ static void start_with_best_effort(struct fixture *w)
 }
 
 /* K26 */
-UNIT_TEST(best_effort_isolation_restricts_no_sockets_and_fails_no_start)
+UNIT_TEST(best_effort_isolation_fails_no_start)
 {
 	w->overrides_filter = true;
 	start_with_best_effort(w);
 	assert_has(scratch_read(UNIT ".d/50-holdfast.conf"), "IPEgressFilterPath=");
-	assert_lacks(scratch_read(UNIT ".d/50-holdfast.conf"), "RestrictAddressFamilies");
 	/* A filter would hide that the sockets of this unit are not blocked. */
 	w->trigger = "nginx.socket";
 	start_with_best_effort(w);

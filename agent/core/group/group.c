@@ -361,9 +361,12 @@ static void end_parking(struct core *c, uint16_t group, enum park_end reason, co
 		[PARK_END_COLOCATED] = "its suspended writes may hold up the stop of another group",
 		[PARK_END_RESERVATION] = "its shared disk does not answer",
 	};
+	struct event *event = core_log_group(c, EVENT_PARKING_ENDED, group, c->self, reason);
 
-	core_set_event_text(core_log_group(c, EVENT_PARKING_ENDED, group, c->self, reason),
-			    text ? text : reasons[reason]);
+	/* The daemon thaws the instance for its stop only if this is set (L44). */
+	event->arg[1] = reason != PARK_END_UNASSIGNED && reason != PARK_END_RESERVATION &&
+			reservation_rules_out_successor(c, group);
+	core_set_event_text(event, text ? text : reasons[reason]);
 	set_group_goal(c, group, false);
 }
 

@@ -124,3 +124,17 @@ bool reservation_allows_resuming(const struct core *c, uint16_t group)
 			return false;
 	return reservation_contains_group(c, group);
 }
+
+bool reservation_rules_out_successor(const struct core *c, uint16_t group)
+{
+	bool has_disk = false;
+
+	for_each_reserved_disk (i, c, group) {
+		ha_time confirmed_at = c->groups.resources[i].reading.confirmed_at;
+
+		if (!confirmed_at.us || ha_time_since(c->now, confirmed_at) > 2 * INTERVAL_US)
+			return false;
+		has_disk = true;
+	}
+	return has_disk;
+}

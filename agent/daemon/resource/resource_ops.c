@@ -395,6 +395,10 @@ void resource_probe_changed(struct agent *agent, const struct config *old)
 void resource_adopt_after_restart(struct agent *agent)
 {
 	conflicts_adopt_muted(&agent->prereqs.conflicts);
+	/* The previous daemon may have died between regaining the lease and thawing (L33). */
+	if (!ha_time_reached(agent->bpf.lease_until, clock_boottime()))
+		for (uint16_t g = 0; g < agent->ctx.config->n_groups; g++)
+			resources_thaw_group(agent->resources, g);
 	resource_probe_all(agent);
 	agent->resources_changed = true;
 	/*

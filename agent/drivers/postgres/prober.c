@@ -258,6 +258,12 @@ static bool read_probe_result(struct prober *prober)
 	return true;
 }
 
+void prober_discard_probe(struct prober *prober)
+{
+	close_connection(prober);
+	memset(prober->last.standby_lsn, 0, sizeof prober->last.standby_lsn);
+}
+
 void prober_advance(struct prober *prober, const struct pg_instance *instance,
 		    const struct postgres_directive *directive, uint64_t pause_us)
 {

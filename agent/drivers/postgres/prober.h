@@ -55,6 +55,8 @@ struct prober {
 
 /* Call this when the server starts or has exited. */
 void prober_reset(struct prober *prober);
+/* Drops the probe in progress, and the positions of the standbys, because they will be stale. */
+void prober_discard_probe(struct prober *prober);
 /* Advances the probe. `pause_us` is the delay between a reply and the next query. */
 void prober_advance(struct prober *prober, const struct pg_instance *instance,
 		    const struct postgres_directive *directive, uint64_t pause_us);

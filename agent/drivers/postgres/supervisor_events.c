@@ -557,6 +557,21 @@ static bool handle_stall(struct supervisor *sup)
 	return true;
 }
 
+static bool is_parked(const struct supervisor *sup)
+{
+	return sup->directive.blocked && sup->state == PG_STATE_PRIMARY && !sup->request.kind;
+}
+
+/* A parked primary is frozen, so its silence says nothing about it or its standbys (L44). */
+static void wait_while_parked(struct supervisor *sup)
+{
+	sup->stall.waited_us = 0;
+	prober_discard_probe(&sup->prober);
+	primary_await_standbys(&sup->primary, clock_boottime());
+	if (pg_server_poll_exit(&sup->server))
+		on_server_exit(sup);
+}
+
 /* Does the recurring work of the present state. */
 static void advance_state(struct supervisor *sup)
 {
@@ -602,9 +617,12 @@ void supervisor_iterate(struct supervisor *sup)
 
 	if (sup->files.since.us && ha_time_since(clock_boottime(), sup->files.at) > REPORT_AFTER_US)
 		sup->files = (struct retry){0};
-	if (handle_stall(sup))
+	if (is_parked(sup))
+		wait_while_parked(sup);
+	else if (handle_stall(sup))
 		return;
-	poll_server(sup);
+	else
+		poll_server(sup);
 	poll_sync_job(sup);
 	ended = pg_job_poll(&sup->job, &ok);
 	if (ended)
@@ -612,7 +630,7 @@ void supervisor_iterate(struct supervisor *sup)
 	if (!is_resync_running(sup))
 		supervisor_raise(sup, PG_ON_NO_RESYNC, "");
 	poll_request(sup);
-	if (sup->state == PG_STATE_EXITED || !sup->has_directive ||
+	if (sup->state == PG_STATE_EXITED || !sup->has_directive || is_parked(sup) ||
 	    get_process_state(sup) >= PG_PROCESS_STOPPING)
 		return;
 	advance_state(sup);
