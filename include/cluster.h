@@ -428,6 +428,15 @@ enum park_end {
 };
 
 /*
+ * The lifetime of a floating IP that no lease filter protects: the lease plus one to two seconds.
+ * The kernel removes the address if the daemon stops renewing it.
+ */
+static inline uint32_t unfiltered_address_lifetime_s(uint64_t lease_us)
+{
+	return (uint32_t)(lease_us / USEC_PER_SEC) + 2;
+}
+
+/*
  * A condition that prevents or impairs a group on a node, in order of increasing severity. The node
  * reports only the most severe one (G16).
  */

@@ -677,6 +677,11 @@ _must_check_ int core_resume_after_restart(struct core *core, const struct core_
  */
 bool core_lease_needs_daemon(const struct core *core);
 /*
+ * Returns whether the heartbeats and probes of the last core_step() must be sent through the
+ * gateway too, because the direct path between two nodes with an arbiter may be blocked (A27).
+ */
+bool core_seeks_peer_through_gateway(const struct core *core);
+/*
  * Returns whether this node runs resources under a lease that needs the grants of a keyless
  * witness. Only the daemon receives those, so a hot restart may interrupt the resources (K16a).
  */

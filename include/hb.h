@@ -374,6 +374,11 @@ void hb_udp_send_heartbeat(struct hb_udp *udp, const struct heartbeat *v, node_m
 void hb_udp_queue_probe(struct hb_udp *udp, uint8_t peer, const struct bpf_probe_request *probe,
 			ha_time now);
 void hb_udp_flush_probes(struct hb_udp *udp);
+/*
+ * From now on, each datagram on `link` is sent a second time, with `router` as its next hop (A27).
+ * NULL ends that.
+ */
+void hb_udp_set_detour(struct hb_udp *udp, uint8_t link, const struct sockaddr_storage *router);
 /* Sends an event message to one peer, on every link. */
 void hb_udp_send_event_msg(struct hb_udp *udp, uint8_t peer, const void *data, size_t n,
 			   ha_time now);

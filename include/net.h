@@ -446,6 +446,13 @@ bool net_find_unresponsive_gateway(const struct net *net, ha_time now, struct ne
 bool net_pop_recovered_gateway(struct net *net, struct net_gateway *ret);
 
 /*
+ * Finds a router on the interface of the address `local`: the default gateway, or else the next hop
+ * towards `remote`. Returns false if that interface leads to neither. Does not block.
+ */
+bool net_find_router(struct net *net, const struct sockaddr_storage *local,
+		     const struct sockaddr_storage *remote, struct sockaddr_storage *ret);
+
+/*
  * Sends one ARP request or neighbour solicitation for the next hop towards `destination`. Only the
  * family and address of `destination` are used. The reply updates the kernel's neighbour entry,
  * unless the entry is static. Does not wait. Returns -EOPNOTSUPP if the interface has no

@@ -36,6 +36,8 @@
  * + this value (A8).
  */
 #define PAIR_LOSSY_PERCENT 10U
+/* For this many timeouts after a heartbeat was missed, heartbeats also pass the gateway (A27). */
+#define PAIR_DETOUR_TIMEOUTS 100U
 
 /* The shortest time between the starts of two probe rounds, in microseconds. */
 static inline uint64_t pair_probe_interval_us(uint64_t timeout_us)

@@ -371,6 +371,7 @@ struct pair_state {
 	/* start of the period in which an arbiter has answered pings continuously */
 	ha_time reached_since;
 	bool arbiter_is_back; /* an arbiter has become reachable again since the confirmation */
+	ha_time detour_until; /* Until then, heartbeats are also sent through the gateway (A27). */
 };
 
 /*

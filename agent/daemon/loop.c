@@ -265,6 +265,18 @@ static void renew_fip_lifetimes(struct agent *agent, ha_time now)
 		net_renew_lifetimes(agent->net, now);
 }
 
+static void update_detours(struct agent *agent)
+{
+	bool wanted = core_seeks_peer_through_gateway(agent->ctx.core);
+	struct sockaddr_storage router;
+
+	for (uint8_t k = 0; k < agent->ctx.config->n_links; k++) {
+		bool found = wanted && arbiters_find_router(agent->arbiters, k, &router);
+
+		hb_udp_set_detour(agent->lan, k, found ? &router : NULL);
+	}
+}
+
 static void send_bpf_probes(struct agent *agent, const struct core_action *action, ha_time now)
 {
 	queue_bpf_probes(agent, now);
@@ -287,6 +299,7 @@ static void send_heartbeat(struct agent *agent, const struct core_action *action
 	v = core_build_heartbeat(agent->ctx.core, now);
 	hot_restart_end_update(agent->hot_restart);
 	queue_bpf_probes(agent, now);
+	update_detours(agent);
 	hb_udp_send_heartbeat(agent->lan, v, action->send.full_sync, action->send.beat, now);
 	datapath_on_heartbeat_sent(&agent->bpf, v, now);
 	renew_fip_lifetimes(agent, now);

@@ -25,7 +25,6 @@
  * stalled, because datagrams older than the heartbeat timeout are discarded.
  */
 #define BUFFER_BYTES (1024 * 1024)
-#define DSCP_CS6     0xc0 /* The DSCP class for network control traffic. */
 /* TC_PRIO_INTERACTIVE, the highest socket priority that needs no privilege. */
 #define PRIORITY 6
 
@@ -462,7 +461,7 @@ int hb_udp_new(const struct hb_udp_config *config, struct hb_udp **ret, char err
 	 */
 	udp->event_sequence = clock_boottime().us;
 	for (uint8_t k = 0; k < LINKS_MAX; k++)
-		udp->link[k].fd = -1;
+		udp->link[k].fd = udp->link[k].detour_fd = -1;
 	udp->icmp_fd[0] = udp->icmp_fd[1] = -1;
 	for (unsigned int i = 0; i < RX_BATCH; i++)
 		udp_reset_rx_buffer(&udp->in, i);
@@ -482,8 +481,10 @@ struct hb_udp *hb_udp_free(struct hb_udp *udp)
 {
 	if (!udp)
 		return NULL;
-	for (uint8_t k = 0; k < LINKS_MAX; k++)
+	for (uint8_t k = 0; k < LINKS_MAX; k++) {
 		cleanup_closep(&udp->link[k].fd);
+		cleanup_closep(&udp->link[k].detour_fd);
+	}
 	cleanup_closep(&udp->icmp_fd[0]);
 	cleanup_closep(&udp->icmp_fd[1]);
 	hb_keys_wipe(&udp->keys);

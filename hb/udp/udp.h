@@ -16,7 +16,8 @@
 #include <sys/socket.h>
 #include <time.h>
 
-#define RX_BATCH 32 /* The maximum number of datagrams read by one recvmmsg() call. */
+#define DSCP_CS6 0xc0 /* The DSCP class for network control traffic. */
+#define RX_BATCH 32   /* The maximum number of datagrams read by one recvmmsg() call. */
 
 union udp_address {
 	struct sockaddr any;
@@ -161,7 +162,9 @@ struct udp_link {
 	/* The length of `address`, or 0 if this node has no address on this link. */
 	socklen_t address_bytes;
 	int fd;
-	int error; /* 0, or the -errno with which opening the socket failed. */
+	int error;		  /* 0, or the -errno with which opening the socket failed. */
+	union udp_address router; /* of the detour; AF_UNSPEC: there is none */
+	int detour_fd;		  /* a raw socket, or -1 until the first detour */
 	/* When the socket was last empty. No queued datagram is older than that. */
 	ha_time drained_at;
 	/*
@@ -281,6 +284,12 @@ void udp_choose_signing_key(struct hb_udp *udp, ha_time now);
 /* Sends `n` bytes of udp->out to the nodes in `to`, together with the queued probes. */
 void udp_send_on_link(struct hb_udp *udp, uint8_t link, size_t n, node_mask to);
 void udp_send_on_all_links(struct hb_udp *udp, size_t n, node_mask to);
+
+/* ---- hb/udp/udp_detour.c ---- */
+
+/* Sends a copy of the datagram for `to` through the link's router, if it has one. */
+void udp_send_detour(const struct udp_link *link, const union udp_address *to,
+		     const struct iovec *payload);
 
 /* ---- hb/udp/udp.c ---- */
 

@@ -105,6 +105,8 @@ void udp_send_on_link(struct hb_udp *udp, uint8_t link, size_t n, node_mask to)
 	}
 	l->probing = 0;
 	send_batch(l->fd, &all, n_heartbeats);
+	for (unsigned int i = 0; i < all.n; i++)
+		udp_send_detour(l, &all.path[i]->address, all.messages[i].msg_hdr.msg_iov);
 }
 
 void udp_send_on_all_links(struct hb_udp *udp, size_t n, node_mask to)

@@ -70,6 +70,38 @@ static struct net_ip find_default_gateway(struct net *net, const struct net_addr
 	return hop.address;
 }
 
+static struct net_ip ip_of_socket_address(const struct sockaddr_storage *a)
+{
+	if (a->ss_family == AF_INET)
+		return net_ip_from(AF_INET, &((const struct sockaddr_in *)a)->sin_addr);
+	return net_ip_from(AF_INET6, &((const struct sockaddr_in6 *)a)->sin6_addr);
+}
+
+bool net_find_router(struct net *net, const struct sockaddr_storage *local,
+		     const struct sockaddr_storage *remote, struct sockaddr_storage *ret)
+{
+	const struct net_ip own = ip_of_socket_address(local), far = ip_of_socket_address(remote);
+	const struct net_address *from = table_find_on_other_link(&net->table, 0, &own);
+	struct net_next_hop hop = {0};
+
+	if (!from)
+		return false;
+	hop.address = find_default_gateway(net, from);
+	if (hop.address.family == AF_UNSPEC &&
+	    (far.family != own.family ||
+	     netlink_next_hop_get(&net->netlink, &far, NULL, &hop) < 0 || hop.link != from->link))
+		return false;
+	struct sockaddr_in *v4 = (struct sockaddr_in *)ret;
+	struct sockaddr_in6 *v6 = (struct sockaddr_in6 *)ret;
+
+	*ret = (struct sockaddr_storage){.ss_family = hop.address.family};
+	if (ret->ss_family == AF_INET6)
+		v6->sin6_scope_id = (uint32_t)from->link;
+	memcpy(ret->ss_family == AF_INET ? (void *)&v4->sin_addr : &v6->sin6_addr,
+	       hop.address.bytes, net_ip_size(ret->ss_family));
+	return true;
+}
+
 static void refresh_gateway_address(struct net *net, struct gateway *g, const struct fip *f,
 				    ha_time now)
 {

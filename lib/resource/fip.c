@@ -187,12 +187,7 @@ static int start_fip(const struct resource_command *cmd)
 	struct net_fip_config fip = *(const struct net_fip_config *)cmd->priv;
 	int r;
 
-	/*
-	 * Give the address a finite lifetime, so that the kernel removes it if the daemon stops
-	 * renewing it. This protects nodes without the eBPF lease filter. The lifetime is the lease
-	 * duration plus one to two seconds.
-	 */
-	fip.lifetime_s = (uint32_t)(ctx->config->timing.lease_us / USEC_PER_SEC) + 2;
+	fip.lifetime_s = unfiltered_address_lifetime_s(ctx->config->timing.lease_us);
 	fip.protected_lifetime_s = fip_routed_lifetime_s(ctx->config, &fip);
 	r = net_fip_start(ctx->net, cmd->number, &fip, cmd->exclusive, clock_boottime());
 	return r < 0 ? r : 0;

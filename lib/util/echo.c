@@ -4,6 +4,7 @@
 
 #include "lib/util/address.h"
 #include "lib/util/codec.h"
+#include "lib/util/internet_checksum.h"
 
 #include <errno.h>
 #include <linux/icmp.h>
@@ -19,23 +20,6 @@
 #define ECHO_REPLY_V6	129
 #define ECHO_MAGIC	0x686f6c6466617374ULL
 #define PROTOCOL_ICMP	1
-
-/*
- * Computes the Internet checksum (RFC 1071) over big-endian words. The result is 0 for data that
- * includes a correct checksum.
- */
-static uint16_t internet_checksum(const uint8_t *data, size_t n)
-{
-	uint32_t sum = 0;
-
-	for (size_t i = 0; i + 1 < n; i += 2)
-		sum += (uint32_t)data[i] << 8 | data[i + 1];
-	if (n & 1)
-		sum += (uint32_t)data[n - 1] << 8;
-	while (sum >> 16)
-		sum = (sum & 0xffff) + (sum >> 16);
-	return (uint16_t)~sum;
-}
 
 static void encode_echo_packet(const struct echo *echo, uint8_t type, uint16_t sum,
 			       uint8_t ret[ECHO_SIZE])
@@ -55,7 +39,7 @@ void echo_build_request(const struct echo *echo, bool v6, uint8_t ret[ECHO_SIZE]
 {
 	encode_echo_packet(echo, v6 ? ECHO_REQUEST_V6 : ECHO_REQUEST, 0, ret);
 	if (!v6)
-		encode_echo_packet(echo, ECHO_REQUEST, internet_checksum(ret, ECHO_SIZE), ret);
+		encode_echo_packet(echo, ECHO_REQUEST, internet_checksum(ret, ECHO_SIZE, 0), ret);
 }
 
 /* Returns the size of the IPv4 header in bytes, or 0 if this is not a valid ICMP packet. */
@@ -81,7 +65,7 @@ int echo_parse_reply(const uint8_t *data, size_t n, bool v6, bool ip_header, str
 		if (skip == 0)
 			return -EBADMSG;
 	}
-	if (n - skip < ECHO_SIZE || (!v6 && internet_checksum(data + skip, n - skip) != 0))
+	if (n - skip < ECHO_SIZE || (!v6 && internet_checksum(data + skip, n - skip, 0) != 0))
 		return -EBADMSG;
 	r = codec_reader(data + skip, n - skip);
 	type = codec_get_u8(&r);

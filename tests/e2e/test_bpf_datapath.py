@@ -489,6 +489,21 @@ def start_without_bpf(c, node):
 
 
 @pytest.mark.slow
+def test_hung_owner_without_bpf_is_replaced_after_its_address_has_expired(use_cluster):
+    c = use_cluster(make_bpf_cluster(witnesses=['n3'], keyless=True).up(start=False))
+    start_without_bpf(c, 'n1')
+    for n in 'n2', 'n3':
+        c.start(n)
+    c.wait_group('n2', 'web', current=['n1'])
+    w = start_served_watch(c)
+    since = w.now()
+    c.freeze('n1')
+    c.wait_group('n2', 'web', current=['n2'])
+    c.wait('the expiry', lambda: c.address_owners() == ['n2'])
+    check_single_owner(w, since, w.now())
+
+
+@pytest.mark.slow
 def test_node_without_bpf_permission(use_cluster):
     """One of three nodes lacks the permission to use BPF. That node reports the reason, and the
     cluster works normally."""

@@ -5,7 +5,8 @@
  * fault may begin or end between two ticks, FAULTS times in all.
  *
  * LOSS adds lost and delayed packets at a standby, and a limit on broadcasts. MAINTENANCE adds clean
- * stops and reboots. QUEUE adds a queue that holds one heartbeat while a cable is out.
+ * stops and reboots. QUEUE adds a queue that holds one heartbeat while a cable is out. ISOLATION
+ * adds switch ports that reach only the gateway, which is the arbiter (A27).
  */
 #ifndef L
 #define L 2
@@ -23,6 +24,7 @@
  */
 #define LUCK   2
 #define ROUNDS (LUCK + 1)
+#define HOLD   2 /* ticks for which the heartbeats keep their detour */
 #define LIMIT  1 /* broadcasts per tick that a rate-limiting switch forwards */
 #ifdef MUTANT_BUDGET
 #define PROBES 2 /* probes per round, one per group; only one group is modelled */
@@ -33,6 +35,8 @@
 bool port[2] = true;  /* the node's network cable is plugged in */
 bool arbiter = true;  /* the arbiter is up */
 bool filter;	      /* only heartbeats between the two nodes are dropped */
+bool isolated;	      /* no frame passes directly between the two nodes */
+byte detour[2];	      /* ticks for which the node also sends its heartbeats through the gateway */
 bool lossy[2];	      /* while the node is a standby, packets to it may be lost or late */
 bool limited;	      /* the switch limits broadcasts */
 byte state[2];	      /* state of the node's daemon */
@@ -63,8 +67,13 @@ bool hears[2], serves[2], reaches[2], claims[2], replied[2], echoed[2], stale[2]
 bool drop_beat[2], drop_ping[2], drop_control[2], drop_reply[2], delay_reply[2];
 
 #define ANSWERS(i) (on[i] && lease[i] > 0)
-#define SEGMENT	   (port[0] && port[1])
-#define HEARS(i)   (SEGMENT && !filter && state[1 - (i)] == RUNS && state[i] == RUNS)
+#define SEGMENT	   (port[0] && port[1] && !isolated)
+#ifdef MUTANT_A27
+#define ROUTED(i)  false
+#else
+#define ROUTED(i)  (port[0] && port[1] && arbiter && detour[i])
+#endif
+#define HEARS(i)   ((SEGMENT || ROUTED(1 - (i))) && !filter && state[1 - (i)] == RUNS && state[i] == RUNS)
 #define TOGETHER   (hears[0] && hears[1])
 #define WELL(i)	   (port[i] && state[i] == RUNS && !mark[i])
 #define LONG	   (3 * WAIT + L)
@@ -104,6 +113,10 @@ inline act(i)
 		claim[i] = false
 	:: else ->
 		silent[i] = (hears[i] -> 0 : MIN(silent[i] + 1, WAIT));
+#ifdef ISOLATION
+		/* A heartbeat also tells its receiver whether the sender hears it. */
+		detour[i] = (!TOGETHER -> HOLD : (detour[i] -> detour[i] - 1 : 0));
+#endif
 		left[i] = left[i] && !hears[i];
 		mark[i] = mark[i] && !TOGETHER;
 		unserved[i] = (REPLIED(i) || hears[i] || !reaches[i] || on[i] ||
@@ -181,7 +194,11 @@ inline fault()
 	:: pull_or_plug(0)
 	:: pull_or_plug(1)
 	:: arbiter = !arbiter
+#ifdef ISOLATION
+	:: isolated = !isolated /* With a filter too, the nodes could not learn of each other. */
+#else
 	:: filter = !filter
+#endif
 	:: state[0] != STOPPED -> state[0] = (state[0] == RUNS -> FROZEN : RUNS)
 	:: state[1] != STOPPED -> state[1] = (state[1] == RUNS -> FROZEN : RUNS)
 #ifdef LOSS

@@ -122,6 +122,8 @@ uint64_t sim_arbiter_max_outage_us(const struct schedule *s);
 /* ---- tests/sim/arbiter_net.c ---- */
 /* Returns the delay in microseconds that impaired ports add to a packet, or NEVER if it is lost. */
 uint64_t sim_port_transit_us(struct world *w, uint8_t from, uint8_t to);
+/* Returns whether isolated switch ports drop the datagrams that `from` sends to `to` now. */
+bool sim_ports_drop_datagram(const struct world *w, uint8_t from, uint8_t to);
 bool sim_switch_passes_broadcast(struct world *w);
 
 /* ---- tests/sim/arbiter_gen.c ---- */

@@ -311,13 +311,33 @@ static void gen_delayed_packet_scenario(struct schedule *s, uint64_t at, struct 
 	s->faults_end_us = release + 6 * t;
 }
 
+/*
+ * Generates a scenario in which the switch passes no frames between the nodes, in one direction or
+ * in both. The gateway still forwards. The unhealthy node may restart meanwhile.
+ */
+static void gen_isolated_ports_scenario(struct schedule *s, uint64_t at, struct rng *rng)
+{
+	static const uint8_t directions[] = {FRAMES, FRAMES, FRAMES_01, FRAMES_10};
+	uint64_t t = s->config.timeout_us;
+	uint64_t for_us = rng_range_log(rng, 10 * t, 2 * PAIR_DETOUR_TIMEOUTS * t);
+
+	s->isolated_ports = true;
+	add_cut_set_faults(s, at, directions[rng_below(rng, sizeof directions)], for_us);
+	if (rng_chance(rng, 400))
+		append_fault(s, (struct fault){.at_us = at + rng_below(rng, for_us),
+					       .duration_us = rng_range_log(rng, t, 30 * t),
+					       .type = FAULT_CRASH_NODE,
+					       .node = (uint8_t)(1 - s->healthy_node)});
+	s->faults_end_us = at + for_us;
+}
+
 static void gen_healthy_node_scenario(struct schedule *s, uint64_t number, struct rng *rng)
 {
 	static void (*const scenarios[])(struct schedule *, uint64_t, struct rng *) = {
 		gen_impaired_port_scenario, gen_broadcast_limit_scenario,
 		gen_maintenance_scenario,   gen_delayed_packet_scenario,
 		gen_impaired_port_scenario, gen_impaired_port_scenario,
-		gen_impaired_port_scenario, gen_impaired_port_scenario};
+		gen_impaired_port_scenario, gen_isolated_ports_scenario};
 	struct core_config *c = &s->config;
 	uint64_t which = number % (sizeof scenarios / sizeof *scenarios), at;
 

@@ -76,6 +76,16 @@ uint64_t sim_port_transit_us(struct world *w, uint8_t from, uint8_t to)
 	return sum_us;
 }
 
+bool sim_ports_drop_datagram(const struct world *w, uint8_t from, uint8_t to)
+{
+	const struct core *sender = w->node[from].core;
+
+	if (!w->s->isolated_ports || !w->arbiter.cut_frames[from][to])
+		return false;
+	return !sender || !core_seeks_peer_through_gateway(sender) ||
+	       w->arbiter.cut_arbiter[from] || w->arbiter.cut_arbiter[to];
+}
+
 bool sim_switch_passes_broadcast(struct world *w)
 {
 	for (size_t i = 0; w->s->impaired_ports && i < w->s->n_faults; i++) {

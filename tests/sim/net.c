@@ -127,7 +127,7 @@ unsigned int sim_net_draw_delays(struct world *w, struct node *n, uint8_t to, ui
 	unsigned int arriving = 0;
 
 	if (!path.exists || w->net.cut[n->id][to][link] || w->net.cut_heartbeats[n->id][to][link] ||
-	    (loss && rng_chance(&n->rng, loss)))
+	    sim_ports_drop_datagram(w, n->id, to) || (loss && rng_chance(&n->rng, loss)))
 		return 0;
 	for (unsigned int i = 0; i < copies; i++) {
 		uint64_t delay = path.delay_us + rng_below(&n->rng, s->delay_jitter_us + 1);

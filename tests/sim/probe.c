@@ -65,7 +65,7 @@ void sim_net_transmit_probe(struct world *w, uint8_t from, uint8_t to, const str
 
 	record_probe_for_replay(w, from, p);
 	if (!path.exists || net->cut[from][to][p->link] || net->cut_probes[from][to][p->link] ||
-	    (loss && rng_chance(&net->rng, loss)))
+	    sim_ports_drop_datagram(w, from, to) || (loss && rng_chance(&net->rng, loss)))
 		return;
 	for (unsigned int i = 0; i < copies; i++) {
 		uint64_t delay = path.delay_us + rng_below(&net->rng, s->delay_jitter_us + 1);

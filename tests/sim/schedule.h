@@ -206,7 +206,9 @@ struct schedule {
 	bool watchdog;	     /* a watchdog resets a node whose processes outlive its lease */
 	/* the schedule consists of one-way link cuts (tests/sim/partitions.c) */
 	bool partitions;
-	bool arbiter;	     /* two nodes with an arbiter: tests/sim/arbiter.c */
+	bool arbiter; /* two nodes with an arbiter: tests/sim/arbiter.c */
+	/* FAULT_FRAMES also drops heartbeats and probes, unless they pass the gateway (A27). */
+	bool isolated_ports;
 	bool exchange_macs;  /* the two nodes know each other's MAC addresses */
 	bool impaired_ports; /* the schedule has the port faults of tests/sim/arbiter_net.c */
 	/* The schedule has only the faults that tests/sim/qdisk_invariants.c can check. */

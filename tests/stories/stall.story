@@ -91,6 +91,11 @@ story there is no such confirmation where the kernel does not enforce the lease
 	n0 gets PREREQ prereq=PREREQ_LEASE_UNENFORCED text=""; wait 50ms
 	freeze n0; wait until n0 has lost it; not within 20ms g0 on n1
 
+story a takeover waits for the lifetime of an address that no kernel blocks (Q1a)
+	a group of nothing but addresses
+	n0 gets PREREQ prereq=PREREQ_LEASE_UNENFORCED text=""; wait 50ms
+	freeze n0; wait until n0 has lost it; during 3s not g0 on n1; within 1s g0 on n1
+
 story there is no such confirmation if the kernel's reply does not reach the coordinator
 	a group of nothing but addresses; wait 50ms
 	freeze n0; drop probes and replies from n0 to n1

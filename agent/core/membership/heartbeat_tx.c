@@ -83,6 +83,8 @@ static uint64_t hash_advertised_state(const struct core *c)
 			       (uint64_t)local_hb(c)->lost_state << 1 | local_hb(c)->store_failed);
 	h = hash64_mix(hash64_mix(h, local_hb(c)->lease_epoch),
 		       (uint64_t)local_hb(c)->released << 1 | parking_reports_holding_nothing(c));
+	/* The first heartbeat through the gateway must not wait for the interval (A27). */
+	h = hash64_mix(h, ha_time_before(c->now, c->arbiter.pair.detour_until));
 	h = hash64_mix(h, c->requests.n_queued ? c->requests.queue[0].request.id.number : 0);
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++) {
 		const struct fence_target_record *f = &c->peers[c->self].fences[n];

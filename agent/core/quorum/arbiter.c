@@ -329,10 +329,15 @@ bool arbiter_group_has_fip(const struct core *c, uint16_t group)
 	return false;
 }
 
+static uint64_t overdue_silence_us(const struct core *c)
+{
+	return c->cfg.interval_us + c->cfg.interval_us / 4;
+}
+
 /* Returns the time until the peer's next heartbeat is overdue (A5). */
 static uint64_t time_until_heartbeat_overdue(const struct core *c)
 {
-	uint64_t limit = c->cfg.interval_us + c->cfg.interval_us / 4;
+	uint64_t limit = overdue_silence_us(c);
 	uint64_t silence = get_pair_peer(c)->silence_us;
 
 	return silence < limit ? limit - silence : 0;
@@ -365,6 +370,30 @@ static bool is_peer_in_other_view(const struct core *c)
 }
 
 /*
+ * A heartbeat that has passed the gateway looks like any other, so only a pause in the detour can
+ * show whether the direct path works again. The pause must be rare, because it costs heartbeats.
+ */
+static void update_detour(struct core *c)
+{
+	const struct peer *other = get_pair_peer(c);
+
+	if (!other->reachable || !time_until_heartbeat_overdue(c) ||
+	    other->header.peer[c->self].age_us > overdue_silence_us(c))
+		c->arbiter.pair.detour_until =
+			ha_time_add(c->now, PAIR_DETOUR_TIMEOUTS * c->cfg.timeout_us);
+}
+
+bool core_seeks_peer_through_gateway(const struct core *c)
+{
+	if (!c->cfg.arbiter || ha_time_reached(c->arbiter.pair.detour_until, c->now))
+		return false;
+	/* A router answers each datagram for a dead host with an error, so few are sent to it. */
+	return ha_time_since(c->now, get_pair_peer(c)->echo_received) <
+		       PAIR_DETOUR_TIMEOUTS * c->cfg.timeout_us ||
+	       c->now.us % c->cfg.timeout_us < c->cfg.interval_us;
+}
+
+/*
  * Records the start of the current uninterrupted period in which this node has been able to run
  * without its peer (A5).
  */
@@ -374,6 +403,8 @@ void arbiter_update_quorum_state(struct core *c)
 
 	if (c->cfg.arbiter || c->arbiter.pair.stop_mark)
 		update_stop_mark(c);
+	if (c->cfg.arbiter)
+		update_detour(c);
 	without_peer = arbiter_gives_quorum(c) || may_start_takeover_wait_early(c);
 	if (c->cfg.arbiter && (is_link_one_way(c) || is_peer_in_other_view(c)))
 		core_set_pending(c, TODO_GROUPS); /* Re-evaluate arbiter_may_keep_group(). */

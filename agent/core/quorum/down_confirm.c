@@ -241,6 +241,37 @@ bool down_fips_are_blocked(const struct core *c, unsigned int a)
 }
 
 /*
+ * Whether `a` may have a floating IP that only its daemon removes when the lease ends (K15). A node
+ * reports only its worst unmet prerequisite, which may hide that its kernel has no filter at all.
+ */
+static bool may_have_unfiltered_address(const struct core *c, unsigned int a)
+{
+	const struct peer *p = &c->peers[a];
+	bool lacks_bpf = c->cfg.kernel && p->responder.incarnation != p->header.incarnation;
+
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+		if ((p->groups[g].unmet_prereq == PREREQ_LEASE_UNENFORCED ||
+		     (p->groups[g].unmet_prereq > PREREQ_LEASE_UNENFORCED && lacks_bpf)) &&
+		    arbiter_group_has_fip(c, g))
+			return true;
+	return false;
+}
+
+/*
+ * Returns when the kernel of `a` has removed such an address, although the daemon may hang (Q1a).
+ * The daemon renews the address only during its lease. The kernel looks for expired addresses at
+ * most once a second, with a timer that may be late by an eighth.
+ */
+static ha_time address_expiry(const struct core *c, unsigned int a)
+{
+	uint64_t lease_us = c->peers[a].header.lease_us;
+	uint64_t lifetime_us = unfiltered_address_lifetime_s(lease_us) * USEC_PER_SEC;
+
+	return ha_time_add(ha_time_max(c->peers[a].outside_since, c->membership.quorate_since),
+			   lease_us + lifetime_us + lifetime_us / 8 + USEC_PER_SEC);
+}
+
+/*
  * Returns the evidence that absent node `a` runs nothing. If there is none yet, *ret_at is the time
  * at which lease expiry will provide the evidence, or HA_TIME_NEVER.
  */
@@ -274,6 +305,8 @@ enum down_confirmation down_get_confirmation(const struct core *c, unsigned int 
 			     ? ha_time_max(at, ha_time_add(c->arbiter.quorate_since,
 							   down_arbiter_wait_us(c)))
 			     : HA_TIME_NEVER;
+	else if (may_have_unfiltered_address(c, a))
+		at = ha_time_max(at, address_expiry(c, a));
 	if (ha_time_reached(at, c->now))
 		return c->cfg.arbiter ? DOWN_BY_ARBITER : DOWN_LEASE_EXPIRED;
 	*ret_at = ha_time_min(*ret_at, at);

@@ -374,6 +374,16 @@ void arbiters_send_control_ping(struct arbiters *a, uint32_t operation)
 	schedule_next_ping(best, best->ping_at);
 }
 
+bool arbiters_find_router(const struct arbiters *a, uint8_t link, struct sockaddr_storage *ret)
+{
+	const struct sockaddr_storage *local = &a->ctx->config->nodes[a->ctx->self].link[link];
+
+	for (size_t i = 0; local->ss_family != AF_UNSPEC && i < a->n; i++)
+		if (net_find_router(a->net, local, &a->all[i].to, ret))
+			return true;
+	return false;
+}
+
 void arbiters_send_due_pings(struct arbiters *a, ha_time now)
 {
 	for (size_t i = 0; i < a->n; i++)

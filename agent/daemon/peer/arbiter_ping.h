@@ -29,6 +29,13 @@ void arbiters_reload(struct arbiters *arbiters);
  */
 void arbiters_send_control_ping(struct arbiters *arbiters, uint32_t operation);
 
+/*
+ * Finds the router through which the peer may be reachable on a heartbeat link (A27). Returns false
+ * if the link has neither a default gateway nor the path to an arbiter.
+ */
+bool arbiters_find_router(const struct arbiters *arbiters, uint8_t link,
+			  struct sockaddr_storage *ret);
+
 ha_time arbiters_deadline(const struct arbiters *arbiters);
 void arbiters_send_due_pings(struct arbiters *arbiters, ha_time now);
 
