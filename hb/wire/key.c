@@ -4,6 +4,7 @@
 #include "lib/util/digest.h"
 #include "lib/util/file.h"
 #include "lib/util/errmsg.h"
+#include "lib/util/lines.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -70,6 +71,8 @@ static int parse_key_line(const char *s, size_t n, struct hb_keys *keys,
 	size_t bytes = 0;
 	int r;
 
+	for (; n > 0 && (*s == ' ' || *s == '\t'); n--)
+		s++;
 	while (n > 0 && (s[n - 1] == ' ' || s[n - 1] == '\t' || s[n - 1] == '\r'))
 		n--;
 	if (n == 0 || s[0] == '#')
@@ -175,7 +178,9 @@ int hb_keys_load(const char *path, struct hb_keys *ret, char error[HB_ERROR_SIZE
 	r = file_read_all(fd, KEY_FILE_MAX + 1, &text, &n);
 	if (r < 0)
 		return format_file_error(error, path, "cannot read it", r);
-	r = n > KEY_FILE_MAX ? -EINVAL : hb_keys_parse(text, n, ret, detail);
+	r = n > KEY_FILE_MAX
+		    ? -EINVAL
+		    : hb_keys_parse(text, lines_normalize(text, n, LONE_CR_ENDS_LINE), ret, detail);
 	explicit_bzero(text, n);
 	if (n > KEY_FILE_MAX)
 		return format_file_error(error, path, "over 4096 bytes", r);
