@@ -66,6 +66,10 @@ static json_t *list_names(const char *authority, const json_t *status)
 		    has_same_first_label(json_string_value(item),
 					 json_string_value(json_array_get(local, 0)) ?: ""))
 			add_name(names, json_string_value(item));
+	if (status && json_array_size(names) == 0)
+		log_warning("the cluster's certificate authority does not cover the name of this "
+			    "node, so clients must use its address. To include the name: holdfast "
+			    "certificate renew");
 	json_array_foreach (local, i, item)
 		if (x509_permits(authority, json_string_value(item)))
 			add_name(names, json_string_value(item));
