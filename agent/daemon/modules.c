@@ -10,6 +10,7 @@
 
 #include "agent/daemon/agent.h"
 #include "agent/daemon/api/config_txn.h"
+#include "agent/daemon/api/handler.h"
 #include "agent/daemon/fence/fence.h"
 #include "agent/daemon/peer/arbiter_ping.h"
 #include "agent/daemon/peer/proxy_client.h"
@@ -191,6 +192,8 @@ static ha_time get_config_deadline(const struct agent *agent)
 
 static void run_config_timers(struct agent *agent, ha_time now)
 {
+	token_memory_enforce(&agent->config_txn->tokens, agent->ctx.config,
+			     agent->config_txn->files, agent->api.manager, now);
 	if (!config_txn_run_timers(agent->config_txn, now))
 		return;
 	agent->restarts_for_config = true;

@@ -90,6 +90,10 @@ static void edit_remove_token(struct config_job *job, struct config *config)
 	const char *name = param_required_string(job->req, "name");
 	int i = config_find_object(config, CONFIG_TOKEN, name);
 
+	/* The daemon means one token, and its name may have been used again meanwhile (C2a). */
+	if (job->req->internal &&
+	    (i < 0 || !field_equals(job->req->parameters, "hash", config->tokens[i].hash)))
+		return;
 	/* If job->id is set, an earlier attempt has removed the token. */
 	if (i < 0 && !job->id)
 		fail_exit("bad-target",
@@ -101,6 +105,13 @@ static void edit_remove_token(struct config_job *job, struct config *config)
 
 json_t *handle_token_revoke(struct request_context *req)
 {
+	char reason[VARLINK_REQUESTER_SIZE];
+
+	if (req->internal) { /* The event of the change shows this text. */
+		(void)snprintf(reason, sizeof reason, "revoke the returned token %s",
+			       param_required_string(req, "name"));
+		varlink_set_audit_context("holdfastd", reason);
+	}
 	config_job_apply(req, &(struct config_job){}, edit_remove_token);
 	return json_pack("{s:o}", "absent_nodes",
 			 status_node_names_json(req->config, config_get_daemon_nodes(req->config) &

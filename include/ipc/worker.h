@@ -35,6 +35,8 @@
  *       Fetches a text from NODE, and replies with it if it is valid.
  *   fence DIRECTORY
  *       Writes the text to DIRECTORY/fence-verification (agent/daemon/fence/ledger.h).
+ *   tokens DIRECTORY
+ *       Writes the text to DIRECTORY/revoked-tokens (agent/daemon/api/config_tokens.h).
  *   restart FILE RUN_DIRECTORY
  *       Fails with the reason if the node would not rejoin after a restart (P10).
  *   disks DIRECTORY
@@ -69,6 +71,7 @@ struct fill_reading {
 #define CONFIG_PENDING	    "config.pending"
 #define CONFIG_APPLIED	    "config.applied"
 #define CONFIG_MANAGED_FILE "config.managed"
+#define REVOKED_TOKENS_FILE "revoked-tokens"
 #define FENCE_LEDGER_FILE   "fence-verification"
 
 /*

@@ -26,7 +26,7 @@ from lib import (
 from power import PoweredCluster
 from test_member_change import FakeServiceManager, apply_config, known_node_names
 from test_volumes import VolumeCluster, start_cluster
-from test_voters import shut_down, wait_problem
+from test_voters import FORCE, shut_down, wait_problem
 
 pytestmark = pytest.mark.root
 WITNESS = 'n3'
@@ -174,6 +174,27 @@ def test_discarding_a_missed_change_revives_no_token(use_cluster, revokes, creat
     c.wait_healthy()
     for node in HOSTS:
         c.wait(f'the tokens of {node}', lambda: list_tokens(c, node) == ['new'])
+
+
+def test_token_stays_revoked_after_a_change_in_ignorance(use_cluster):
+    """No reachable node can tell n1 of the revocation, so n2 repeats it when it returns (C2a)."""
+    c = use_cluster(Pair().up()).wait_healthy()
+    create_token(c, 'n1', 'stolen')
+    c.power_off('n1')
+    c.wait_members('n2', ['n2', WITNESS])
+    revoke_token(c, 'n2', 'stolen')
+    for node in 'n2', WITNESS:
+        c.power_off(node)
+    c.boot('n1')
+    c.wait('a forced quorum', lambda: c.cli('n1', *FORCE, check=False).returncode == 0)
+    c.wait('the quorum', lambda: c.status('n1')['quorate'])
+    create_token(c, 'n1', 'new')
+    for node in 'n2', WITNESS:
+        c.boot(node)
+    c.wait_members('n2', c.names)
+    for node in HOSTS:
+        c.wait(f'the tokens of {node}', lambda: list_tokens(c, node) == ['new'])
+    assert any('returned token stolen' in event['message'] for event in c.events('n2'))
 
 
 def impersonate(c, key):

@@ -413,6 +413,7 @@ void config_txn_complete(struct config_txn *txn, ha_time now)
 	context_log_event(txn->ctx, EVENT_CONFIG_APPLIED, generation, txn->ctx->config->hash, "");
 	txn->install_wall_us = txn->wall_us = clock_wall_us();
 	txn->install_due = true;
+	token_memory_update(&txn->tokens, txn->ctx->config, txn->files);
 	write_active_config_file(txn, now);
 }
 
@@ -657,6 +658,7 @@ int config_txn_new(const struct config_txn_params *config, char *text, struct co
 	if (r < 0)
 		return r;
 	load_applied_generation(txn);
+	token_memory_load(&txn->tokens, txn->ctx->config);
 	return load_saved_pending_config(txn);
 }
 

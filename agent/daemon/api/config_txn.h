@@ -16,6 +16,7 @@
  */
 
 #include "agent/daemon/api/config_proposal.h"
+#include "agent/daemon/api/config_tokens.h"
 #include "agent/daemon/context.h"
 
 #include <limits.h>
@@ -54,6 +55,7 @@ struct config_txn {
 	uint64_t generation;
 	uint64_t wall_us; /* when the configuration was applied; if unknown, the file's mtime */
 	uint64_t generation_max; /* highest generation ever applied here */
+	struct token_memory tokens;
 
 	/* Detection of manual edits. */
 	char *previous_text; /* the previously active text; NULL: unknown */

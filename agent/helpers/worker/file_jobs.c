@@ -384,14 +384,23 @@ static int job_read_system_disks(char *const *args, char *)
 	return write_reply((const char *)readings, sizeof readings) < 0;
 }
 
-static int job_save_fence_ledger(char *const *args, char *text)
+static int save_file_and_reply(const char *directory, const char *name, const char *text)
 {
-	int r = write_file_in_dir(args[0], FENCE_LEDGER_FILE, text);
+	int r = write_file_in_dir(directory, name, text);
 
 	if (r < 0)
-		return reply_error("cannot write %s in %s: %s", FENCE_LEDGER_FILE, args[0],
-				   strerror(-r));
+		return reply_error("cannot write %s in %s: %s", name, directory, strerror(-r));
 	return write_reply("", 0) < 0;
+}
+
+static int job_save_fence_ledger(char *const *args, char *text)
+{
+	return save_file_and_reply(args[0], FENCE_LEDGER_FILE, text);
+}
+
+static int job_save_revoked_tokens(char *const *args, char *text)
+{
+	return save_file_and_reply(args[0], REVOKED_TOKENS_FILE, text);
 }
 
 /* ---- installing a configuration ---- */
@@ -572,6 +581,7 @@ int file_jobs_main(int argc, char **argv)
 		     {"check", 0, job_check_config},
 		     {"disks", 1, job_read_system_disks},
 		     {"fill", 0, job_read_fill_levels},
+		     {"tokens", 1, job_save_revoked_tokens},
 		     {"fence", 1, job_save_fence_ledger}};
 	_cleanup_free_ char *text = NULL;
 	size_t n;
