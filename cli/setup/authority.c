@@ -137,12 +137,12 @@ static int fetch_config(struct renewal *s)
 
 	if (r >= 0)
 		r = varlink_client_call(s->local, "GetConfig", NULL, CALL_US, &reply);
-	if (r < 0)
+	if (r < 0 && r != -EREMOTEIO)
 		return set_errmsg(s->errmsg, sizeof s->errmsg, r,
 				  "cannot query holdfastd: %s. Run this command as root on a "
 				  "working node",
 				  strerror(-r));
-	if (field_get_bool(reply, "hidden"))
+	if (r < 0 || field_get_bool(reply, "hidden"))
 		return set_errmsg(s->errmsg, sizeof s->errmsg, -EPERM,
 				  "only an administrator may replace the certificate authority. "
 				  "Run this command as root");
