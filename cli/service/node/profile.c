@@ -157,7 +157,8 @@ json_t *profile_parse(const char *text, char ret_errmsg[static PROFILE_ERRMSG_SI
 			       problem.errmsg);
 	else if (!config_read_string(&file, text))
 		(void)snprintf(ret_errmsg, PROFILE_ERRMSG_SIZE, "%d: %s", config_error_line(&file),
-			       config_error_text(&file));
+			       conftext_diagnose_line(text, (unsigned int)config_error_line(&file))
+				       ?: config_error_text(&file));
 	else if (!config_lookup(&file, "units"))
 		(void)snprintf(ret_errmsg, PROFILE_ERRMSG_SIZE, "1: the key units is missing");
 	else if (parse_profile_keys(config_root_setting(&file), profile, ret_errmsg) &&
@@ -215,6 +216,8 @@ static json_t *read_profile_file(const char *path)
 	r = file_load(path, PROFILE_SIZE_MAX + 1, &text, &n, NULL);
 	if (r < 0)
 		step_fail("%s: %s", path, strerror(-r));
+	if (n <= PROFILE_SIZE_MAX) /* A longer text is incomplete, and must still be refused. */
+		(void)conftext_normalize(text, n);
 	profile = profile_parse(text, errmsg);
 	if (!profile)
 		step_fail("%s:%s", path, errmsg);
