@@ -98,16 +98,20 @@ static void add_risks_of_disks(struct service *s, const char *unit)
 {
 	const struct migration *m = s->migration;
 
-	if (s->plan.new_disk.present || s->request.replicas.n)
+	if (s->plan.new_disk.present || s->request.replicas.n) {
+		if (service_has_mount_option(s->request.mount_options, "sync"))
+			return;
+		add_risk(s, "%s, which has no profile:", unit);
+		add_risk(s, "  It loses the writes that it does not sync itself.");
 		return;
+	}
 	each_item (disk, s->plan.disks) {
 		if (service_has_mount_option(disk->options, "sync") ||
 		    (m && strcmp(m->device ?: "", disk->device) != 0))
 			continue;
 		add_risk(s, "%s on resource %s:", unit, disk->resource);
-		add_risk(s,
-			 "  It acknowledges writes before they are on disk, unless the file system "
-			 "has the option sync. To set it:");
+		add_risk(s, "  It may acknowledge writes before they are on disk. To mount the "
+			    "file system with the option sync:");
 		/* An option with a value may be a passphrase. */
 		if (strchr(disk->options, '='))
 			add_risk(s, "    holdfast config edit");
@@ -152,7 +156,8 @@ void service_check_durability(struct service *s)
 			continue;
 		if (*profile.durability)
 			mandatory |= add_risks_of_settings(s, entry->unit);
-		if (service_has_mount_option(profile.mount_options, "sync"))
+		if (service_has_mount_option(profile.mount_options, "sync") ||
+		    service_is_unknown_application(entry->unit, &profile))
 			add_risks_of_disks(s, entry->unit);
 		if (!*profile.unsynced)
 			continue;

@@ -24,16 +24,32 @@ struct profile service_read_profile(const struct service *s, const char *unit)
 			found.mount_options = there.mount_options;
 		if (!*found.durability)
 			found.durability = there.durability;
+		found.units = found.units ?: there.units;
 		found.data = found.data ?: there.data;
 		found.data_command = found.data_command ?: there.data_command;
 	}
 	return found;
 }
 
+bool service_is_unknown_application(const char *unit, const struct profile *profile)
+{
+	return !profile->units && strcmp(strrchr(unit, '.') ?: "", ".service") == 0;
+}
+
+/* Nothing says that an unknown application syncs its writes, so its file system must. */
+static const char *get_wanted_options(const struct service *s, const char *unit)
+{
+	const struct profile profile = service_read_profile(s, unit);
+
+	if (service_is_unknown_application(unit, &profile) && !s->accepts_data_loss)
+		return "sync";
+	return profile.mount_options;
+}
+
 void service_choose_mount_options(struct service *s)
 {
 	each_item (entry, s->resolved.units) {
-		const char *wanted = service_read_profile(s, entry->unit).mount_options;
+		const char *wanted = get_wanted_options(s, entry->unit);
 		const char *others = s->request.mount_options;
 
 		if (*wanted && strcmp(wanted, others) != 0 &&
@@ -82,6 +98,12 @@ void service_print_limits(const struct service *s, FILE *out)
 		const char *unit = entry->unit;
 		const struct profile found = service_read_profile(s, unit);
 
+		if (adds_storage && service_is_unknown_application(unit, &found) &&
+		    !s->accepts_data_loss)
+			text_printf(out,
+				    "%s has no profile. If it syncs its own writes, it is faster\n"
+				    "with --accept-data-loss, which leaves out the option sync.\n",
+				    unit);
 		if (!adds_storage)
 			each_item (disk, s->plan.disks)
 				print_missing_options(disk, unit, found.mount_options, out);

@@ -207,6 +207,7 @@ void service_print_accepted_risks(const struct service *s, FILE *out);
 
 /* Returns the keys of the unit's profile that concern its storage and its limits. */
 struct profile service_read_profile(const struct service *s, const char *unit);
+bool service_is_unknown_application(const char *unit, const struct profile *profile);
 bool service_has_mount_option(const char *options, const char *option);
 /* Gives the plan the mount options that the profiles of the units ask for. */
 void service_choose_mount_options(struct service *s);

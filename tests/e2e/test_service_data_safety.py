@@ -93,6 +93,22 @@ def test_existing_disk_of_virtual_machines_is_a_problem_until_it_is_reserved(use
     c.refuses('holdfast set data reservation=false --yes', 'n2 is a virtual machine')
 
 
+def test_unknown_application_keeps_what_it_has_not_synced(use_cluster):
+    c = boot(use_cluster).create_cluster(CLUSTER)
+    c.emulate_reservations()
+    install_app(c)
+    assert 'does not sync itself' in c.run('n1', f'{ADD} --yes --disk {DISK} --accept-data-loss')
+    c.on_hosts('mkdir /srv/more')
+    add = 'holdfast service add app --yes --data /srv/more'
+    c.run('n1', find_command(c.run('n1', add, status=1)) + ' --yes')
+    c.wait_group('n1', 'app')
+    c.run('n1', add)
+    owner = c.wait_group('n1', 'app')['current']
+    c.run(owner, 'echo saved >/srv/more/file')
+    c.cut_power(owner, '/srv/more')
+    c.wait_for(HOSTS[owner == 'n1'], 'grep saved /srv/more/file')
+
+
 def test_redis_keeps_every_acknowledged_write(use_cluster):
     require_dependency('databases')
     c = boot(use_cluster).create_cluster(CLUSTER)

@@ -118,6 +118,8 @@ FAKE(void, service_make_plan)(struct service *s, const char *subcommand)
 	(void)json_object_update(plan, parse_json(cluster.plan ?: "{}"));
 	(void)json_object_set_new(plan, "text", json_string(subcommand));
 	s->plan = message_decode(plan, plan);
+	if (*in->mount_options)
+		log_action("with the options %s", in->mount_options);
 	log_action("plan %s%s%s%s%s%s", subcommand,
 		   *in->not_reserved_because ? " not_reserved" : "",
 		   in->read_only_shares ? " read_only_shares" : "",
@@ -250,6 +252,17 @@ TEST(service_that_would_lose_writes_needs_consent)
 				 .outputs = "{" HAS_SCRIPT ", 'n1 test-durability': "
 					    "{'lines': ['It starts empty.'], 'mandatory': true}}"};
 	assert_lacks(run(ADD_DISK " --accept-data-loss", CLI_FAILED, "It starts empty"), "apply");
+}
+
+TEST(unknown_application_gets_the_option_sync_unless_the_loss_is_accepted)
+{
+	cluster = (struct cluster){.plan = NEW_DISK "}",
+				   .outputs = "{'n1 describe-profile': {'units': null}, "
+					      "'n2 describe-profile': {'units': null}}"};
+	assert_has(run(ADD_DISK " --dry-run", CLI_OK, ""), "options sync");
+	assert_lacks(run(ADD_DISK " --dry-run --accept-data-loss", CLI_OK, ""), "options sync");
+	cluster.outputs = NULL;
+	assert_lacks(run(ADD_DISK " --dry-run", CLI_OK, ""), "options sync");
 }
 
 TEST(file_server_needs_the_option_sync_on_the_disk_of_its_group)

@@ -209,9 +209,10 @@ static json_t *describe_profile(const struct step_call *call)
 {
 	const struct profile profile = profile_find(call->unit, false);
 
-	return message_json(profile, .limits = profile.limits, .unsynced = profile.unsynced,
-			    .mount_options = profile.mount_options, .data = profile.data,
-			    .data_command = profile.data_command, .durability = profile.durability);
+	return message_json(profile, .units = profile.units, .limits = profile.limits,
+			    .unsynced = profile.unsynced, .mount_options = profile.mount_options,
+			    .data = profile.data, .data_command = profile.data_command,
+			    .durability = profile.durability);
 }
 
 static json_t *test_durability(const struct step_call *call)
