@@ -30,7 +30,7 @@ B        := build$(if $(FLAVOUR),/flavour$(FLAVOUR))
 
 # Libraries are looked up lazily, when the first file is compiled, because an earlier step of the
 # same run may install them.
-PKGS     := libsystemd libnl-3.0 libconfig jansson nettle libbpf libseccomp
+PKGS     := libsystemd libnl-3.0 libconfig jansson nettle libbpf
 pkg       = $(call once,pkg$(subst $(space),,$(1)),$(1))
 once      = $(if $(filter undefined,$(origin $(1))),$(eval $(1) := $(shell pkg-config $(2) 2>/dev/null)))$($(1))
 PKG_CFLAGS = $(call pkg,--cflags $(PKGS)) $(patsubst -I%,-isystem %,$(call pkg,--cflags libpq))

@@ -399,17 +399,6 @@ static struct journal_excerpt read_journal(const struct service *s, const char *
 	return message_decode(journal_excerpt, service_run_step(s, node, unit, "journal", input));
 }
 
-/* Whether the unit was refused a kind of socket, as an isolated unit is for packet sockets. */
-static bool mentions_refused_socket(struct journal_excerpt journal)
-{
-	const char *line;
-
-	each_string (line, journal.lines)
-		if (strstr(line, strerror(EAFNOSUPPORT)))
-			return true;
-	return false;
-}
-
 static bool print_journal(const struct service *s, const char *node, const char *unit)
 {
 	const struct journal_excerpt journal = read_journal(s, node, unit);
@@ -424,9 +413,6 @@ static bool print_journal(const struct service *s, const char *node, const char 
 	else
 		each_string (line, journal.lines)
 			text_printf(s->cli->err, "  %s\n", line);
-	if (mentions_refused_socket(journal) && service_relies_on_isolation(s))
-		fputs("An isolated unit cannot use packet sockets. " SERVICE_OTHER_PROTECTION ".\n",
-		      s->cli->err);
 	return true;
 }
 
@@ -632,16 +618,6 @@ static bool add_and_start(struct service *s)
 	return apply_addition(s) && follow_start(s, since);
 }
 
-static void forgo_isolation_if_socket_refused(struct service *s)
-{
-	const char *node;
-
-	each_item (entry, s->resolved.units)
-		each_string (node, s->plan.nodes)
-			if (mentions_refused_socket(read_journal(s, node, entry->unit)))
-				service_forgo_isolation(s, "it needs a packet socket");
-}
-
 /*
  * Repeats an addition that has failed only because of isolation that was optional. Keeping the
  * filter would gain nothing, and would take the network from the service's stop (K26).
@@ -650,8 +626,6 @@ static bool retry_without_isolation(struct service *s)
 {
 	if (!service_can_forgo_isolation(s) || !s->new_text || service_is_interrupted(s))
 		return false;
-	if (s->plan.prefers_isolation)
-		forgo_isolation_if_socket_refused(s);
 	if (!*s->request.not_isolated_because)
 		return false;
 	text_printf(s->cli->err, "%s must be restarted without isolation, because %s.\n", s->unit,
