@@ -86,6 +86,7 @@ class Redis(Watchdog):
     def add_service(self):
         with self.open_guide('promotable-clones.md') as guide:
             guide.substitute('10.0.0.101', ADDRESS)
+            guide.substitute('$password', 'CHANGE-ME')
             # The guide extends a list of groups, which this cluster does not have yet.
             guide.substitute(' groups = (\n+', '+groups = (\n+')
             guide.substitute('\n+    },\n', '\n+    } );\n')

@@ -263,7 +263,7 @@ def test_service_and_container(use_cluster):
 def test_promotable_clones(use_cluster):
     c = use_cluster(StockMachines(3)).up().create_cluster(WITNESSED)
     enable_watchdogs(c)
-    redis = 'timeout 5 redis-cli -h 10.0.0.101 -a CHANGE-ME'
+    redis = 'timeout 5 redis-cli -h 10.0.0.101 -a $(sed -n "s/^masterauth //p" /etc/redis/*.conf)'
     with Guide(c, 'promotable-clones.md') as guide:
         guide.through('Configuration')
         c.wait_for('n1', f'{redis} set greeting hello | grep OK')
