@@ -14,7 +14,7 @@ class ReadmeCluster(Machines):
 
     def set_up(self):
         self.up()
-        terminals = [self.terminal('n1', 'holdfast setup --nodes 3 --cluster front --ip none')]
+        terminals = [self.terminal('n1', 'holdfast setup --witness --cluster front --ip none')]
         for node, options in ('n2', ''), ('n3', '--witness'):
             command, code = terminals[0].expect(r'(holdfast join \S+).*?code: (\S+)\s').groups()
             terminals.append(self.terminal(node, f'{command} {options}'))
