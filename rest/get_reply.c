@@ -7,6 +7,7 @@
 
 #include "include/status.h"
 #include "lib/util/time.h"
+#include "rest/node_name.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -283,6 +284,8 @@ static json_t *build_object_list(struct reply_builder *builder, const struct sha
 	const json_t *source;
 
 	(void)require_field(builder, builder->status, shape->key, JSON_ARRAY);
+	if (strcmp(shape->key, "nodes") == 0)
+		wanted = rest_match_node(builder->status, wanted);
 	field_each (source, builder->status, shape->key)
 		if (!*wanted || strcmp(require_string(builder, source, "name"), wanted) == 0)
 			(void)json_array_append_new(

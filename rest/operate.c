@@ -4,6 +4,7 @@
  */
 #include "rest/operate.h"
 
+#include "rest/node_name.h"
 #include "include/cluster.h"
 #include "include/status.h"
 #include "lib/util/parse.h"
@@ -335,7 +336,7 @@ static int plan_test_failure_of_one_monitor(const struct plan_input *a, struct o
 /* Plans the start or end of an injected failure of all monitors that are configured on the node. */
 static int plan_test_failure_of_node_monitors(const struct plan_input *a, struct operate_plan *plan)
 {
-	const char *name = a->route->name;
+	const char *name = rest_match_node(a->status, a->route->name);
 	const json_t *monitor;
 	int r = 0;
 
@@ -401,7 +402,7 @@ static const char *find_node_by_address(const json_t *status, const struct in6_a
 /* Determines the node whose agent runs the script. */
 static int find_script_node(const struct plan_input *a, char ret[OPERATE_SERVER_SIZE])
 {
-	const char *target = json_string_value(get_parameter(a->body, "target")), *name = target;
+	const char *target = a->target, *name = target;
 	struct in6_addr address;
 
 	if (!field_find_by_name(a->status, "nodes", target)) {
@@ -569,12 +570,13 @@ json_t *operate_build_status_query(const struct route *route)
 int operate_build_plan(const struct route *route, const json_t *body, const json_t *status,
 		       struct operate_plan *ret, struct failure *f)
 {
-	struct plan_input input = {.operation = &operations[route->endpoint],
-				   .route = route,
-				   .body = body,
-				   .status = status,
-				   .target = json_string_value(get_parameter(body, "target")),
-				   .f = f};
+	struct plan_input input = {
+		.operation = &operations[route->endpoint],
+		.route = route,
+		.body = body,
+		.status = status,
+		.target = rest_match_node(status, json_string_value(get_parameter(body, "target"))),
+		.f = f};
 	struct operate_plan plan = {0};
 	int r;
 

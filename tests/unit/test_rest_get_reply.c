@@ -73,7 +73,7 @@ static const struct reply {
 	 OK "\"servers\":[" ON("server1", "Online") "," ON("server2", "Offline") "," ON(
 		 "server3", "Online") "," ON("server4", "Online") "]}"},
 	{API "servers/server2", NULL, 3, OK "\"servers\":[" ON("server2", "Offline") "]}"},
-	{API "servers/server2", "name", 3, OK "\"servers\":[{\"name\":\"server2\"}]}"},
+	{API "servers/SERVER2.example.org", "name", 3, OK "\"servers\":[{\"name\":\"server2\"}]}"},
 	{API "groups", NULL, 0, OK "\"groups\":[" FAILOVER1 "}," FAILOVER2 "}," IDLE "}]}"},
 	{API "groups", NULL, 1,
 	 OK "\"groups\":[" FAILOVER1 ",\"resources\":" NAMES(
