@@ -107,7 +107,6 @@ def test_no_hash_lets_a_viewer_or_operator_confirm_a_secret(r):
     hashes |= list_hashes()
     assert read_public_hash() == public
     seen = dict(query_socket(r, 'server1', 'operate'))
-    del seen['ConfigState']
     seen |= dict(query_api_server(r.main['server1'], 'user'))
     seen['GetKeys'] = call_socket(r, 'server1', 'view', 'GetKeys', object='cluster')
     seen['status socket'] = read_status_socket(r, 'server1', 'holdfast-view')

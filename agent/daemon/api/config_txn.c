@@ -983,7 +983,9 @@ void method_config_state(struct varlink_call *call, json_t *, void *userdata)
 
 	core_get_cluster_info(ctx->core, clock_boottime(), &cluster);
 	core_get_peer_info(ctx->core, ctx->self, clock_boottime(), &self);
-	(void)snprintf(hash, sizeof hash, "%016" PRIx64, ctx->config->hash);
+	/* Other clients could test their guesses of a secret against the hash. */
+	(void)snprintf(hash, sizeof hash, "%016" PRIx64,
+		       varlink_call_access(call) == VARLINK_ACCESS_ADMIN ? ctx->config->hash : 0);
 	api_reply_or_oom(call, json_pack("{s:s, s:I, s:o, s:b, s:b}", "hash", hash, "generation",
 					 (json_int_t)cluster.desired.config_generation, "problem",
 					 status_string_to_json(api->config_txn->problem), "stopped",
