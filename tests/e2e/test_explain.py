@@ -175,9 +175,9 @@ def are_events_replicated(c, node):
             for e in call_method(c, n, 'GetEvents', limit=200)['events']
             if e['origin'] == n
         ][-1:]
-        for n in c.names
+        for n in c.daemons
     ]
-    return all((n, at) in known for n, last in zip(c.names, newest) for at in last)
+    return all((n, at) in known for n, last in zip(c.daemons, newest) for at in last)
 
 
 def measure_stop_ms(c, owner, since):
@@ -365,10 +365,10 @@ def test_power_cut_of_all_nodes_has_no_duration(cluster):
         report(text)
 
 
-def test_returning_node_causes_one_event(cluster):
+def test_returning_node_causes_one_event(three_node_cluster):
     """The return of a gracefully stopped node causes exactly one notable event on the other
     nodes."""
-    c = cluster
+    c = three_node_cluster
     c.wait_stable()
     c.cli('n1', 'node', 'stop', 'n3', '--wait', '--yes')
     c.wait_members('n1', ['n1', 'n2'])
@@ -462,7 +462,7 @@ def test_stop_is_reported(cluster):
     c.wait_stable()
     c.wait('all to be well', lambda: first_line(c, 'n1')[0] == 0)
     for stop, start in (
-        (['resource', 'stop', 'fip1'], ['resource', 'start', 'fip1']),
+        (['resource', 'stop', 'fip1'], ['resource', 'start', 'app']),
         (['group', 'stop', 'web'], ['group', 'start', 'web']),
     ):
         c.cli('n1', *stop, '--wait')
@@ -471,7 +471,7 @@ def test_stop_is_reported(cluster):
             lambda: all(
                 first_line(c, n)
                 == (1, 'maintenance: 1 of 1 group is stopped by command (nodes 3 of 3)')
-                for n in c.names
+                for n in c.daemons
             ),
         )
         c.cli('n1', *start, '--wait')

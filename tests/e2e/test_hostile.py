@@ -132,7 +132,7 @@ def check_no_leak(before, after, kb=1024):
 
 
 def view_epochs(c, nodes=None):
-    return {n: c.status(n)['view']['epoch'] for n in nodes or c.names}
+    return {n: c.status(n)['view']['epoch'] for n in nodes or c.daemons}
 
 
 def store_child(c, node):
@@ -154,9 +154,9 @@ def stop_agent(c, node):
 @pytest.mark.root
 @pytest.mark.slow
 @pytest.mark.serial
-def test_heartbeat_flood(cluster):
+def test_heartbeat_flood(three_node_cluster):
     """Floods the owner's port with all kinds of invalid datagrams, as fast as one core can send."""
-    c = cluster
+    c = three_node_cluster
     owner = c.wait_stable()
     w = start_served_watch(c)
     peer = other_node(c, owner)
@@ -200,9 +200,9 @@ def test_heartbeat_flood(cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_replayed_heartbeats(cluster):
+def test_replayed_heartbeats(three_node_cluster):
     """Replayed heartbeats of a dead node do not hide its failure, even from a restarted daemon."""
-    c = cluster
+    c = three_node_cluster
     owner = c.wait_stable()
     w = start_served_watch(c)
     victim = other_node(c, owner)
@@ -728,7 +728,7 @@ def test_socket_abuse(cluster):
     w = start_served_watch(c)
     os.chmod(c.dir, 0o755)
     epoch, before = view_epochs(c), resource_usage(c)
-    late = {n: len(c.events(n, 'node-late')) for n in c.names}
+    late = {n: len(c.events(n, 'node-late')) for n in c.daemons}
     since, words, worst = w.now(), [], 0
     path = c.socket(owner)
     for uid in (0, 65534):
@@ -755,7 +755,7 @@ def test_socket_abuse(cluster):
         lambda: count_descriptors(c.agents[owner].pid) <= before[owner][1] + 2,
     )
     grown = check_no_leak(before, resource_usage(c), 6 * 1024)
-    more = {n: len(c.events(n, 'node-late')) - late[n] for n in c.names}
+    more = {n: len(c.events(n, 'node-late')) - late[n] for n in c.daemons}
     check(sum(more.values()) <= 2, f'late beats: {more}')
     outage = w.outage_ms(since, w.now())
     check_single_owner(w, since, w.now())
@@ -814,11 +814,11 @@ def last_record(events):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_damaged_state_prevents_start(cluster):
+def test_damaged_state_prevents_start(three_node_cluster):
     """If its state file is damaged in any way, the daemon exits with status 65, prints a remedy,
     and does not touch the file.
     """
-    c = cluster
+    c = three_node_cluster
     c.wait_stable()
     check(stop_agent(c, 'n3') == 0, 'n3 leaves')
     directory = f'{c.dir}/n3/state'
@@ -907,10 +907,10 @@ def check_damage_detected(c, directory, name, what):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_reset_state(cluster):
+def test_reset_state(three_node_cluster):
     """Follows the section "Recovery" of docs/design/disk-formats.md, and also tries the likely
     mistakes."""
-    c = cluster
+    c = three_node_cluster
     c.wait_stable()
     config = f'{c.dir}/n3/conf'
     tool = [os.path.join(BIN, 'holdfastd'), '--reset-state', '--config', config]
@@ -1224,11 +1224,11 @@ def test_key_rotation_under_load(use_cluster):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_two_boot_at_once(cluster):
+def test_two_boot_at_once(three_node_cluster):
     """Two of three nodes repeatedly lose power and boot at the same time. The third node runs
     nothing while they are down.
     """
-    c = cluster
+    c = three_node_cluster
     owner = c.wait_stable()
     w = start_served_watch(c)
     since, rounds = w.now(), 2

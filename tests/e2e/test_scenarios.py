@@ -43,9 +43,9 @@ def test_cut(cluster):
 def test_blocked_port(cluster):
     c = cluster
     owner, new_owner, outage, since = trigger_failover(c, c.block)
-    c.wait('the loser to let go', lambda: c.address_owners() == [new_owner])
+    c.wait('the loser to lose quorum', lambda: not c.status(owner)['quorate'])
     c.block(owner, False)
-    c.wait_stable()
+    check(c.wait_stable() == new_owner, 'the group must stay where it is')
     check_single_owner(c.watch, since, c.watch.now())
     report(f'outage {outage:.0f} ms')
 
@@ -91,7 +91,7 @@ def test_planned_move(cluster):
     begin = w.now()
     for _ in range(6):
         since, owner = w.now(), other_node(c, owner)
-        c.cli(c.names[-1], 'group', 'move', 'web', owner, '--wait')
+        c.cli('n2', 'group', 'move', 'web', owner, '--wait')
         c.wait('it to answer', lambda: w.answering_nodes(w.now() - 100000, w.now()) == [owner])
         outages.append(w.outage_ms(since, w.now()))
     check_single_owner(w, begin, w.now())
@@ -121,10 +121,12 @@ def test_minority_stops_its_groups(cluster):
     c = cluster
     owner = c.wait_stable()
     w = c.start_watch()
+    c.wait('replies', lambda: w.replies(w.now() - 200000))
     for n in c.names:
         if n != owner:
             c.power_off(n)
-    c.wait('the lone node to let go', lambda: not c.address_owners())
+    # A parked group keeps its address, but does not answer.
+    c.wait('the lone node to fall silent', lambda: not w.answering_nodes(w.now() - 300000, w.now()))
     c.wait('it to lose quorum', lambda: not c.status(owner)['quorate'])
     s = c.status(owner)
     check(
@@ -135,13 +137,13 @@ def test_minority_stops_its_groups(cluster):
     back = other_node(c, owner)
     start = w.now()
     c.boot(back)
-    c.wait_owner()
+    c.wait('replies', lambda: w.answering_nodes(start, w.now()))
     report(f'service back {(w.now() - start) / 1000:.0f} ms after a second node booted')
 
 
 @pytest.mark.slow
-def test_one_way_cut_causes_one_view_change(cluster):
-    c = cluster
+def test_one_way_cut_causes_one_view_change(three_node_cluster):
+    c = three_node_cluster
     owner = c.wait_stable()
     w = c.start_watch()
     c.wait('replies', lambda: w.replies(w.now() - 200000))
@@ -169,17 +171,17 @@ def test_deaf_owner(cluster):
     """The owner can send but not receive heartbeats. Its group must fail over exactly once."""
     c = cluster
     owner, new_owner, outage, since = trigger_failover(c, c.deafen)
-    c.wait('the deaf node to let go', lambda: c.address_owners() == [new_owner])
+    c.wait('the deaf node to lose quorum', lambda: not c.status(owner)['quorate'])
     c.hear(owner)
-    c.wait_stable()
+    check(c.wait_stable() == new_owner, 'the group must stay where it is')
     check_single_owner(c.watch, since, c.watch.now())
     report(f'outage {outage:.0f} ms')
 
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_flapping_link(cluster):
-    c = cluster
+def test_flapping_link(three_node_cluster):
+    c = three_node_cluster
     owner = c.wait_stable()
     w = c.start_watch()
     c.wait('replies', lambda: w.replies(w.now() - 200000))
@@ -254,9 +256,9 @@ def test_one_of_two_links(use_cluster):
 @pytest.mark.root
 @pytest.mark.slow
 @pytest.mark.serial
-def test_coordinator_lost(cluster):
+def test_coordinator_lost(three_node_cluster):
     """The coordinator dies while another node owns the group, which must not move."""
-    c = cluster
+    c = three_node_cluster
     c.wait_stable()
     coordinator = c.status('n1')['view']['coordinator']
     target = other_node(c, coordinator)
@@ -285,12 +287,12 @@ def test_stop_survives_full_power_loss(cluster):
         c.power_off(n)
     for n in c.names:
         c.boot(n)
-    for n in c.names:
+    for n in c.daemons:
         c.wait_members(n, c.names)
     time.sleep(SETTLE_TIME)
     check(not c.address_owners(), 'an accepted stop was forgotten')
     start = time.monotonic()
-    c.cli('n3', 'group', 'start', 'web', '--wait')
+    c.cli('n1', 'group', 'start', 'web', '--wait')
     owner = c.wait_owner()
     report(f'stop remembered; started on {owner} in {(time.monotonic() - start) * 1000:.0f} ms')
 
@@ -496,7 +498,7 @@ def test_key_rotation(cluster):
     epoch = c.status(owner)['view']['epoch']
     sh(os.path.join(BIN, 'holdfast'), 'keygen', '--rotate', f'{c.dir}/key')
     # The nodes share one key file, and reload it one after another.
-    for n in c.names:
+    for n in c.daemons:
         c.signal(n, signal.SIGHUP, tree=False)
         time.sleep(0.1)
     time.sleep(SETTLE_TIME)
@@ -558,22 +560,22 @@ def test_second_daemon_is_rejected(cluster):
 def test_damaged_files(cluster):
     c = cluster
     c.wait_stable()
-    c.signal('n3', signal.SIGTERM, tree=False)
-    c.agents['n3'].wait()
-    path = f'{c.dir}/n3/state/state'
+    c.signal('n2', signal.SIGTERM, tree=False)
+    c.agents['n2'].wait()
+    path = f'{c.dir}/n2/state/state'
     good = open(path, 'rb').read()
     with open(path, 'wb') as f:
         f.write(bytes(b ^ 0x5A for b in good))
-    c.start('n3')
-    code = c.agents['n3'].wait(timeout=60)
-    text = open(f'{c.dir}/n3.log', encoding='utf-8').read()
+    c.start('n2')
+    code = c.agents['n2'].wait(timeout=60)
+    text = open(f'{c.dir}/n2.log', encoding='utf-8').read()
     check(
         code == 65 and os.path.dirname(path) in text and 'damaged' in text, f'exit {code}: {text}'
     )
     check(open(path, 'rb').read() != good, 'it must not be reset silently')
     with open(path, 'wb') as f:
         f.write(good)
-    c.start('n3')
+    c.start('n2')
     c.wait_stable()
     report(f'refused with exit {code}; joins again with the file restored')
 

@@ -123,11 +123,11 @@ def test_wrong_port_or_address_is_reported(use_cluster):
     )
 
 
-def test_stale_state_behind_firewall_is_reported(cluster):
+def test_stale_state_behind_firewall_is_reported(three_node_cluster):
     """A node restored from a backup is behind a firewall, so it cannot learn that its state is
     stale.
     """
-    c = cluster
+    c = three_node_cluster
     c.wait_stable()
     stop_daemon(c, 'n3')
     shutil.copytree(f'{c.dir}/n3/state', f'{c.dir}/copy')

@@ -5,7 +5,6 @@ import contextlib
 import os
 import signal
 
-from harness import environment
 from lib import VIP, Cluster, sh
 
 WITNESS = 'n3'
@@ -38,8 +37,7 @@ class UsualCluster(Cluster):
     group has only its floating IP.
     """
 
-    def __init__(self):
-        is_root = environment.has_full_root()
+    def __init__(self, is_root=True):
         super().__init__(witnesses=[WITNESS], keyless=is_root, detection=None)
         self.has_bpffs = is_root
 

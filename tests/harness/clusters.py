@@ -13,6 +13,7 @@ import execs
 import lib
 import loop_device
 from harness import environment, safety, session_path, stalls
+from usual_cluster import UsualCluster
 
 DIRECTORIES = ('tests/e2e/', 'tests/rest/')
 WATCHED_DIRECTORIES = (*DIRECTORIES, 'tests/demo/', 'tests/import/', 'tests/soak/', 'tests/volume/')
@@ -35,7 +36,13 @@ def use_cluster(request):
 
 @pytest.fixture
 def cluster(use_cluster):
-    """Three started nodes with one floating IP in the group "web"."""
+    """Two started nodes and a witness, with the group "web" (tests/e2e/usual_cluster.py)."""
+    return use_cluster(UsualCluster(environment.has_full_root()).up())
+
+
+@pytest.fixture
+def three_node_cluster(use_cluster):
+    """Three started nodes that can all run the group "web", which has one floating IP."""
     return use_cluster(lib.Cluster().up())
 
 

@@ -33,6 +33,7 @@ class Fault:
     needs = None  # the name of a rig attribute that must be true for this fault to apply
     # Whether the fault affects only `node`, and so must not disturb a service on another node.
     is_local = True
+    needs_host = False  # whether the fault makes no sense on a witness
     # The affected component. Two faults of one round must not use the same component of a node.
     uses = None
 
@@ -172,7 +173,7 @@ class FullQueue(Fault):
 
 
 class HeartbeatFilter(Fault):
-    weight = 3
+    weight, needs_host = 3, True
 
     def draw(self, rng, rig):
         return {'direction': rng.choice(list(DIRECTIONS))}
@@ -312,7 +313,7 @@ class ArpProxyForDeadNode(Fault):
     """The node loses power, but the switch still answers ARP for the floating IP with the dead
     node's MAC address."""
 
-    uses, is_local = 'machine', False
+    uses, is_local, needs_host = 'machine', False, True
 
     def draw(self, rng, rig):
         return {'confirm': rng.choice([False, True])}
@@ -325,7 +326,7 @@ class ArpProxyForDeadNode(Fault):
             # Confirm only in a cluster without fencing. A fence device could power the node on,
             # which would make the confirmation false.
             if self.confirm and not rig.has_fencing:
-                peer = next(node for node in rig.names if node != self.node)
+                peer = next(node for node in rig.daemons if node != self.node)
                 oracles.note(
                     rig.command(peer, 'fence', 'confirm', self.node, '--i-checked-that-it-is-off')
                 )
@@ -407,7 +408,7 @@ class Restart(Fault):
 
 
 class HotRestart(Fault):
-    weight, uses = 3, 'machine'
+    weight, uses, needs_host = 3, 'machine', True
 
     def active(self, rig, oracles):
         upgrade = rig.spawn(
@@ -428,7 +429,7 @@ class HotRestart(Fault):
 
 
 class ConfigApply(Fault):
-    weight, is_local, uses = 2, False, 'configuration'
+    weight, is_local, uses, needs_host = 2, False, 'configuration', True
 
     def active(self, rig, oracles):
         rig.revision += 1
@@ -440,10 +441,10 @@ class ConfigApply(Fault):
 
 
 class GroupMove(Fault):
-    weight, is_local = 3, False
+    weight, is_local, needs_host = 3, False, True
 
     def draw(self, rng, rig):
-        return {'target': rng.choice(rig.node_names())}
+        return {'target': rng.choice(rig.host_names())}
 
     def active(self, rig, oracles):
         oracles.note(rig.command(self.node, 'group', 'move', 'main', self.target))
@@ -468,8 +469,8 @@ class Plan:
 
     def __init__(self, seed, rig):
         self.rng, self.rig, self.steps = random.Random(seed), rig, []
-        self.owner = self.rng.choice(rig.node_names())
-        self.standby = self.rng.choice([node for node in rig.node_names() if node != self.owner])
+        self.owner = self.rng.choice(rig.host_names())
+        self.standby = self.rng.choice([node for node in rig.host_names() if node != self.owner])
         themes = {self.mixture: 14, self.maintenance_window: 1, self.limited_probes: 1}
         if rig.has_arbiter:
             themes[self.lossy_node] = 3
@@ -509,7 +510,8 @@ class Plan:
             if not kind.needs or getattr(self.rig, kind.needs)
         ]
         (kind,) = self.rng.choices(kinds, [kind.weight for kind in kinds])
-        node = self.rng.choice([self.owner, self.rng.choice(self.rig.node_names()), self.standby])
+        nodes = self.rig.host_names() if kind.needs_host else self.rig.node_names()
+        node = self.rng.choice([self.owner, self.rng.choice(nodes), self.standby])
         longest = 7 if self.rng.random() < 0.15 else 4  # the default stall_timeout is 5 s
         self.add(kind, node, start, self.rng.uniform(0.3, longest) + self.rig.detection_ms / 1000)
 

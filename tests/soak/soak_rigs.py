@@ -12,6 +12,7 @@ import lib
 import power
 from lib import BIN, TOP, VIP, sh
 from soak_switch import Switch
+from usual_cluster import WITNESS, install_unit, isolated_service
 
 FENCE_CHECK_INTERVAL = 5  # seconds; the shortest that the configuration accepts
 
@@ -80,6 +81,11 @@ class Rig(lib.Cluster):
     def node_names(cls):
         return [f'n{number + 1}' for number in range(cls.size)]
 
+    @classmethod
+    def host_names(cls):
+        """Returns the nodes that can run the group and take commands."""
+        return cls.node_names()
+
     def number(self, name):
         return 253 if name == 'g' else super().number(name)
 
@@ -89,11 +95,15 @@ class Rig(lib.Cluster):
     def other_groups(self):
         return ''
 
+    def group_keys(self):
+        return ''
+
     def default_groups(self):
         comment = f'comment = "revision {self.revision}"; ' if self.revision else ''
         return (
             f'( {self.other_groups()}'
-            f'{{ name = "main"; {comment}resources = ( {self.main_resources()} ); }} )'
+            f'{{ name = "main"; {comment}{self.group_keys()}'
+            f'resources = ( {self.main_resources()} ); }} )'
         )
 
     def make_net(self):
@@ -147,7 +157,8 @@ class Rig(lib.Cluster):
         with self.locked(node):
             if self.has_power(node):
                 return
-            sh('find', f'{self.dir}/{node}/run', '-mindepth', '1', '-delete')
+            if node in self.daemons:
+                sh('find', f'{self.dir}/{node}/run', '-mindepth', '1', '-delete')
             self.make_host(node)
             self.start_responder(node)
             self.start(node)
@@ -227,6 +238,29 @@ class PairWithManyGroups(Pair):
         )
 
 
+class Usual(Rig):
+    title = 'two nodes, a witness and an isolated service, as `setup` and `service add` write it'
+    detection_ms = 250
+
+    def __init__(self):
+        super().__init__(witnesses=[WITNESS], keyless=True)
+        self.detection, self.has_bpffs = None, True
+
+    @classmethod
+    def host_names(cls):
+        return [node for node in cls.node_names() if node != WITNESS]
+
+    def make_net(self):
+        super().make_net()
+        install_unit(self.dir)
+
+    def group_keys(self):
+        return 'park_timeout = "1m"; '
+
+    def main_resources(self):
+        return f'{floating_ip("main")}, {isolated_service(self.dir, "main-ip")}'
+
+
 class Trio(Rig):
     title = 'three nodes with leases and a floating IP'
     detection_ms = 250
@@ -301,6 +335,7 @@ class FencedTrio(Rig, power.PoweredCluster):
 
 
 RIGS = {
+    'usual': Usual,
     'pair': Pair,
     'pair-cable': PairWithCable,
     'pair-many': PairWithManyGroups,

@@ -17,15 +17,17 @@ from soak_rigs import RIGS
 
 BATCH = 5  # number of consecutive seeds that share a cluster
 ROTATION = [
-    'pair',
+    'usual',
     'fenced',
     'pair',
-    'fenced',
+    'usual',
     'pair-cable',
     'trio',
-    'pair',
+    'usual',
     'fenced',
     'pair',
+    'usual',
+    'fenced',
     'pair-many',
 ]
 TICK = 0.1
@@ -69,7 +71,7 @@ class Round:
         self.advice_taken = set()
 
     def statuses(self):
-        return {node: self.rig.quick_status(node) for node in self.rig.names}
+        return {node: self.rig.quick_status(node) for node in self.rig.daemons}
 
     def unhealthy_reasons(self, statuses):
         """Returns the reasons why nodes do not report "healthy"."""
@@ -185,7 +187,7 @@ class Round:
             json.dump(self.statuses(), file, indent=1)
         self.oracles.record_reply_periods()
         wall_offset = time.time_ns() // 1000 - self.rig.watch.now()
-        for node in self.rig.names:
+        for node in self.rig.daemons:
             with contextlib.suppress(Exception):  # the daemon may be dead or hung
                 events = lib.sh(
                     f'{lib.BIN}/holdfast',
