@@ -17,8 +17,8 @@
 /* ---- status ---- */
 
 /*
- * Returns the name that the fencing status has for a node, or NULL if `typed` is NULL. Exits with an
- * error if there is no such node.
+ * Returns the name that the fencing status has for a node, or NULL if `typed` is NULL. Exits with
+ * an error if there is no such node.
  */
 static const char *require_node(struct cli *cli, const json_t *fencing, const char *typed)
 {

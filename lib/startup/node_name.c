@@ -60,8 +60,8 @@ int node_name_find(const struct config *config, const char *config_path, const c
 	}
 	n = config_match_object(config, CONFIG_NODE, name);
 	if (n == -ENOTUNIQ) {
-		log_err("%s has several nodes named \"%s\", apart from case and domain. Specify the "
-			"node name with --node, or rename the host",
+		log_err("%s has several nodes named \"%s\", apart from case and domain. Specify "
+			"the node name with --node, or rename the host",
 			config_path, name);
 		return -EINVAL;
 	}

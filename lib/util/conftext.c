@@ -185,8 +185,8 @@ static bool starts_with_any(const char *token, const char *characters)
 size_t conftext_normalize(char *text, size_t n)
 {
 	/*
-	 * libconfig reads a carriage return as a blank, and not as the end of a comment. Nodes of an
-	 * older version may run such a file, so its meaning changes only if they found it empty.
+	 * libconfig reads a carriage return as a blank, and not as the end of a comment. Nodes of
+	 * an older version may run such a file, so its meaning changes only if they found it empty.
 	 */
 	bool seems_empty = !*skip_blank(lines_skip_bom(text));
 

@@ -27,8 +27,8 @@ struct conftext_problem {
 };
 
 /*
- * Converts the `n` bytes of a file, in place, to the text that all nodes store: without a byte order
- * mark, and with '\n' as the line end. Returns the new length.
+ * Converts the `n` bytes of a file, in place, to the text that all nodes store: without a byte
+ * order mark, and with '\n' as the line end. Returns the new length.
  */
 size_t conftext_normalize(char *text, size_t n);
 /*

@@ -19,8 +19,8 @@ _must_check_ int parse_u64(const char *s, uint64_t min, uint64_t max, uint64_t *
 _must_check_ int parse_boolean(const char *s);
 
 /*
- * Parses a duration such as "500ms", "1.5 sec", "2 Hours" or "1h 30min". The units are us, ms, s, m,
- * h, d, w and y (365 days), or their names. A number has at most three decimals, and only 0 may
+ * Parses a duration such as "500ms", "1.5 sec", "2 Hours" or "1h 30min". The units are us, ms, s,
+ * m, h, d, w and y (365 days), or their names. A number has at most three decimals, and only 0 may
  * omit the unit. Returns 0, -EINVAL, or -ERANGE if the duration exceeds 100 years.
  */
 _must_check_ int parse_duration_us(const char *s, uint64_t *ret_us);

@@ -17,13 +17,15 @@
 	"{ name = \"" b                                                                          \
 	"\"; links = \"10.0.0.2\"; }, { name = \"z\"; links = \"10.0.0.3\"; } );\n"
 
-static const char clean[] = "# The shop\n" NODES(
-	"web1",
-	"db.example.org") "groups = ( { name = \"web\"; nodes = [ \"web1\", \"db.example.org\" ]; autostart = false;\n"
-			  "failback = \"auto\"; failback_delay = \"90s\"; resources = (\n"
-			  "{ type = \"fip\"; name = \"ip\"; address = \"10.0.0.9/24\"; } ); } );\n"
-			  "monitors = ( { name = \"space\"; type = \"disk\"; path = \"/var\"; limit = \"95%\";\n"
-			  "retries = 2; final_action = \"reboot\"; recovery = \"node\"; } );\n";
+/* clang-format off */
+static const char clean[] =
+	"# The shop\n" NODES("web1", "db.example.org")
+	"groups = ( { name = \"web\"; nodes = [ \"web1\", \"db.example.org\" ];\n"
+	"autostart = false; failback = \"auto\"; failback_delay = \"90s\"; resources = (\n"
+	"{ type = \"fip\"; name = \"ip\"; address = \"10.0.0.9/24\"; } ); } );\n"
+	"monitors = ( { name = \"space\"; type = \"disk\"; path = \"/var\"; limit = \"95%\";\n"
+	"retries = 2; final_action = \"reboot\"; recovery = \"node\"; } );\n";
+/* clang-format on */
 
 /* Returns a static copy of the text in which each `from` is replaced. */
 static const char *replace_all(const char *text, const char *from, const char *to)

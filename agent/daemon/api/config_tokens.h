@@ -29,7 +29,7 @@ void token_memory_load(struct token_memory *memory, const struct config *config)
 /* Call this for each new configuration, before it is written, so that the memory is saved first. */
 void token_memory_update(struct token_memory *memory, const struct config *config,
 			 struct worker_client *files);
-/* Repeats a failed save, and starts the revocation of a token that is back. Call it every second. */
+/* Repeats a failed save, and revokes a token that is back. Call it every second. */
 void token_memory_enforce(struct token_memory *memory, const struct config *config,
 			  struct worker_client *files, struct manager *manager, ha_time now);
 

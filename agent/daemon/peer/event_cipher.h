@@ -10,7 +10,7 @@
 
 #define EVENT_CIPHER_OVERHEAD (12 + 16) /* a random nonce and the tag */
 
-/* Keys that are derived from the cluster keys, in their order. All zeros mean that there is none. */
+/* Keys that are derived from the cluster keys, in their order. A zeroed structure has none. */
 struct event_cipher {
 	uint8_t n;
 	uint8_t key[HB_KEYS_MAX][HB_KEY_BYTES];
