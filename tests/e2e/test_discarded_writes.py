@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests that a former primary's writes outlast the failover that discards them (G90)."""
+import os
 import re
 import shutil
+import signal
 from pathlib import Path
 
 import pytest
 
 from lib import TOP, require_dependency, sh
 from test_ocf_replication import WITNESS, make_cluster
+from test_redis_parking import watched_redis
 
 pytestmark = pytest.mark.root
 
@@ -28,12 +31,20 @@ def run_redis(directory, *commands):
     return sh('sh', '-c', script, str(directory), *commands).stdout.split()
 
 
+def write_while_cut_off(c, node, write):
+    """Holds the node's daemon, which would otherwise demote the primary at some unknown time."""
+    daemon = c.daemon_pid(node)
+    os.kill(daemon, signal.SIGSTOP)
+    c.block(node)
+    write(node)
+    os.kill(daemon, signal.SIGCONT)
+
+
 def fail_over_with_unreplicated_write(c, write):
     """Returns the event of the former primary, which is only cut off for a while."""
     primary, standby = c.start_load()
     with c.idle(standby):
-        c.block(primary)
-        write(primary)
+        write_while_cut_off(c, primary, write)
         c.serving(WITNESS, [standby])
         c.block(primary, False)
         (event,) = c.until('the event', lambda: c.events(WITNESS, 'writes-discarded'))
@@ -57,6 +68,20 @@ def test_redis(use_cluster, persistence):
     c.cli(WITNESS, 'group', 'move', 'app', standby, '--wait')
     c.settle()
     assert len(c.events(primary, 'writes-discarded')) == 1
+
+
+@pytest.mark.slow
+@pytest.mark.netns
+def test_parked_redis():
+    with watched_redis() as (c, old, new):
+        write_while_cut_off(c, old, lambda node: c.ask(node, 'set', 'lost', str(LOST)))
+        c.serving(WITNESS, [new])
+        c.block(old, False)
+        (event,) = c.until('the event', lambda: c.events(WITNESS, 'writes-discarded'))
+        print(event['message'])
+        c.wait_eligible_standby(old)
+        kept = event['text'].split()[-1].replace(c.here, c.home(old))
+        assert not c.ask(old, 'get', 'lost') and run_redis(kept, 'get lost') == [str(LOST)]
 
 
 @pytest.mark.slow
