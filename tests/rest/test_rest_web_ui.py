@@ -120,7 +120,12 @@ class Browser:
             return [name.partition('/')[2] for name in archive.getnames()]
 
     def open_group(self, name):
-        self.do(f'await page.locator(".map .pill:not(.ghost)", {{hasText: "{name}"}}).click()')
+        """The pointer asks for a prediction, whose arrival can move the target during a click."""
+        self.do(
+            f'const pill = page.locator(".map .pill:not(.ghost)", {{hasText: "{name}"}}); '
+            'await pill.hover(); '
+            'await page.locator(".future [aria-busy=false]").waitFor(); await pill.click()'
+        )
 
     def log_in(self, gateway, user, password='password'):
         scheme = 'https' if gateway.tls else 'http'
