@@ -58,9 +58,8 @@ story a node that may still write to a reserved disk is named
 	it is AT_RISK with "node n2 has not released a disk of group g0"
 
 story a disk without a reservation or fencing is a problem only with a machine that can be paused
-	five nodes; give g0 exposed_disk="data"
-	verdict().level = HEALTH_HEALTHY
-	give n1 pausable=true
+	five nodes; give g0 exposed_disk="data"; it is HEALTHY
+	give n1 pausable=yes
 	it is DEGRADED with "holdfast set resource:data reservation=true"
 
 # ---- nodes ----
