@@ -40,9 +40,9 @@ static uint8_t read_role(const struct request_context *req)
 {
 	const char *typed = param_required_string(req, "role");
 
-	for (uint8_t role = 0; role <= TOKEN_CONFIGURE; role++)
-		if (strcasecmp(typed, config_token_role_to_string(role)) == 0)
-			return role;
+	for (unsigned int role = 0; role <= TOKEN_CONFIGURE; role++)
+		if (strcasecmp(typed, config_token_role_to_string((uint8_t)role)) == 0)
+			return (uint8_t)role;
 	fail_exit("bad-value", "the role must be view, operate or configure");
 }
 

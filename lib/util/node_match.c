@@ -2,6 +2,7 @@
 #include "lib/util/node_match.h"
 
 #include <errno.h>
+#include <stdbool.h>
 #include <string.h>
 
 enum { RANK_NONE, RANK_HOST, RANK_CASE, RANK_EXACT };

@@ -3,6 +3,7 @@
 
 #include "lib/util/digest.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <nettle/chacha-poly1305.h>
 #include <string.h>
@@ -10,7 +11,7 @@
 
 #define NONCE_BYTES CHACHA_POLY1305_NONCE_SIZE
 #define TAG_BYTES   CHACHA_POLY1305_DIGEST_SIZE
-static_assert(EVENT_CIPHER_OVERHEAD == NONCE_BYTES + TAG_BYTES);
+static_assert(EVENT_CIPHER_OVERHEAD == NONCE_BYTES + TAG_BYTES, "the header knows the sizes");
 
 void event_cipher_set_keys(struct event_cipher *cipher, const struct hb_keys *keys)
 {
