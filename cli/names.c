@@ -3,16 +3,13 @@
  * Lets the name of a service stand for its group, resource, monitor or volume in every command, and
  * finds the nearest name for an unknown one (docs/design/settings.md).
  */
-#include "cli/names.h"
-
 #include "cli/call.h"
+#include "cli/node_name.h"
 #include "cli/text.h"
 #include "include/status.h"
 #include "lib/util/distance.h"
-#include "lib/util/node_match.h"
 #include "lib/util/time.h"
 
-#include <errno.h>
 #include <string.h>
 
 /* A command that is urgent must not wait long for a daemon that is slow to report. */
@@ -78,22 +75,6 @@ static const char *suggest_name(const json_t *status, const char *placeholder, c
 		field_each (object, status, *list)
 			nearest_name_offer(&nearest, field_get_string(object, "name"));
 	return *nearest.name ? strdup(nearest.name) : NULL;
-}
-
-const char *cli_match_node(struct cli *cli, const json_t *reply, const char *typed)
-{
-	const json_t *nodes = field_get_array(reply, "nodes");
-	struct node_match match = {.typed = typed};
-	int n;
-
-	for (size_t i = 0; typed && i < json_array_size(nodes); i++)
-		node_match_offer(&match, field_get_string(json_array_get(nodes, i), "name"),
-				 (int)i);
-	n = node_match_get(&match);
-	if (n == -ENOTUNIQ)
-		cli_fail_exit(cli, CLI_FAILED, "NoSuchNode",
-			      "'%s': " NODE_MATCH_AMBIGUOUS ", as in: holdfast node list", typed);
-	return n < 0 ? typed : field_get_string(json_array_get(nodes, (size_t)n), "name");
 }
 
 /* Returns the name that the command must use. */

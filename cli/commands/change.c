@@ -6,7 +6,7 @@
 #include "cli/commands/change.h"
 
 #include "cli/call.h"
-#include "cli/names.h"
+#include "cli/node_name.h"
 #include "cli/text.h"
 #include "cli/tool.h"
 #include "include/cluster.h"

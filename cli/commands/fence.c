@@ -3,7 +3,7 @@
 #include "cli/call.h"
 #include "cli/commands/change.h"
 #include "cli/render/render.h"
-#include "cli/names.h"
+#include "cli/node_name.h"
 #include "cli/text.h"
 #include "lib/util/clock.h"
 

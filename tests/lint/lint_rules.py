@@ -27,7 +27,7 @@ DAEMON_FILES = re.compile(
 )
 
 PURE_FILES = '''agent/core/*.c lib/events/*.c lib/util/conftext.c lib/util/digest.c lib/util/hash.c
-    lib/util/parse.c lib/util/utf8.c lib/store/*_codec.c disk/quorum/layout.c
+    lib/util/lines.c lib/util/parse.c lib/util/utf8.c lib/store/*_codec.c disk/quorum/layout.c
     disk/volume/drbd_events.c disk/volume/plan.c hb/wire/wire*.c agent/manager/report/health*.c
     agent/manager/report/timeline*.c lib/status/event_names.c agent/helpers/monitor/plan.c
     agent/helpers/monitor/parse.c agent/drivers/postgres/fsm.c hb/wire/witness*.c
@@ -40,6 +40,7 @@ PURE_FUNCTIONS = re.compile(
 PURITY_EXCEPTIONS = {
     r'agent/core/(core|reconfigure|snapshot|witness/witness_local)\.c': 'malloc|calloc|free',
     r'hb/.*': 'digest_[a-z]+|explicit_bzero',
+    r'lib/util/lines\.c': 'explicit_bzero',
     r'lib/util/digest\.c': 'nettle_[a-z0-9_]+|explicit_bzero',
     r'(agent/manager/report|agent/helpers/monitor|lib/status)/.*': 'malloc|calloc|free|'
     'store_[a-z_]+|status_text|json_[a-z_]+|config_(find|get)_object',

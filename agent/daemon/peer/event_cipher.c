@@ -3,15 +3,12 @@
 
 #include "lib/util/digest.h"
 
-#include <assert.h>
 #include <errno.h>
-#include <nettle/chacha-poly1305.h>
 #include <string.h>
 #include <sys/random.h>
 
 #define NONCE_BYTES CHACHA_POLY1305_NONCE_SIZE
 #define TAG_BYTES   CHACHA_POLY1305_DIGEST_SIZE
-static_assert(EVENT_CIPHER_OVERHEAD == NONCE_BYTES + TAG_BYTES, "the header knows the sizes");
 
 void event_cipher_set_keys(struct event_cipher *cipher, const struct hb_keys *keys)
 {

@@ -6,9 +6,11 @@
 
 #include "include/hb.h"
 
+#include <nettle/chacha-poly1305.h>
 #include <sys/types.h>
 
-#define EVENT_CIPHER_OVERHEAD (12 + 16) /* a random nonce and the tag */
+/* A message has a random nonce before the ciphertext, and the tag after it. */
+#define EVENT_CIPHER_OVERHEAD (CHACHA_POLY1305_NONCE_SIZE + CHACHA_POLY1305_DIGEST_SIZE)
 
 /* Keys that are derived from the cluster keys, in their order. A zeroed structure has none. */
 struct event_cipher {

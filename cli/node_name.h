@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-#ifndef HF_CLI_NAMES_H
-#define HF_CLI_NAMES_H
+#ifndef HF_CLI_NODE_NAME_H
+#define HF_CLI_NODE_NAME_H
 
 #include "cli/cli.h"
 
