@@ -126,7 +126,7 @@ void freezer_update(struct resources *r, uint16_t index)
 
 	f->waiting.operation = 0;
 	if (cmd.operation == r->runs[index].operation)
-		resources_resume_operation(r, index, &cmd);
+		r->on_unfrozen(r, index, &cmd);
 }
 
 static void request(struct resources *r, uint16_t index, enum freeze_action action)

@@ -174,6 +174,9 @@ struct resources {
 	struct verification *verifications[RESOURCES_MAX];
 	proc_done_fn *on_verified; /* called when a verification job ends */
 	proc_done_fn *on_upgraded; /* called when the wait for a package upgrade ends (G98) */
+	/* calls the driver for an operation that has waited for a frozen instance (L44) */
+	void (*on_unfrozen)(struct resources *r, uint16_t index,
+			    const struct resource_command *saved);
 	bool orphans[RESOURCES_MAX];
 	uint8_t monitor_trust[RESOURCES_MAX]; /* enum monitor_trust, by resource number */
 	/* By resource number: hash of the text of the probe that found it; 0: not found. */
@@ -212,9 +215,6 @@ struct resource_command resources_make_command(struct resources *r, uint16_t ind
 					       uint32_t operation);
 /* Begins a start, stop, promotion or demotion. */
 void resources_begin_operation(struct resources *r, struct resource_command *cmd, uint16_t index);
-/* Calls the driver for an operation that has had to wait for a job. */
-void resources_resume_operation(struct resources *r, uint16_t index,
-				const struct resource_command *saved);
 void resources_abort_operation(struct resources *r, uint16_t index, uint32_t operation);
 /* Watches the processes of a resource that a previous daemon started, unless already watched. */
 void resources_resume_process_watch(struct resources *r, uint16_t index);
@@ -276,8 +276,8 @@ void freezer_thaw(struct resources *r, uint16_t index);
 /* Whether the instance is frozen, and the core has not allowed it to continue. */
 bool freezer_forbids_continuing(const struct resources *r, uint16_t index);
 /*
- * Returns true if the operation must wait, and then passes it to resources_resume_operation()
- * later. A stop or demotion ends the frozen state.
+ * Returns true if the operation must wait, and then passes it to `on_unfrozen` later.
+ * A stop or demotion ends the frozen state.
  */
 bool freezer_defer_operation(struct resources *r, uint16_t index,
 			     const struct resource_command *cmd);

@@ -566,8 +566,9 @@ static void call_driver_start_stop(struct resources *r, struct resource_command 
 		handle_driver_result(r, cmd->operation, RESOURCE_RESULT_OK, NULL);
 }
 
-void resources_resume_operation(struct resources *r, uint16_t index,
-				const struct resource_command *saved)
+/* Calls the driver for an operation that has had to wait for a job. */
+static void resume_deferred_operation(struct resources *r, uint16_t index,
+				      const struct resource_command *saved)
 {
 	struct resource_command cmd = resources_make_command(r, index, saved->operation);
 	struct exec_context context = saved->context;
@@ -598,7 +599,7 @@ static void on_verify_job_done(uint32_t job, const struct proc_result *end, void
 	if (index == UINT16_MAX)
 		return;
 	if (v->stage == STAGE_BEFORE && !v->aborted)
-		resources_resume_operation(r, index, &v->cmd);
+		resume_deferred_operation(r, index, &v->cmd);
 	else
 		complete_operation(r, v->operation, v->result, v->text);
 	if (v->lost)
@@ -1332,6 +1333,7 @@ int resources_new(const struct resource_context *ctx, const char *run_directory,
 	r->package_lock_fd = open(PACKAGE_LOCK, O_RDONLY | O_CLOEXEC);
 	r->on_verified = on_verify_job_done;
 	r->on_upgraded = on_upgrade_job_done;
+	r->on_unfrozen = resume_deferred_operation;
 	for (uint16_t i = 0; i < RESOURCES_MAX; i++) {
 		r->runs[i].number = i;
 		r->lives[i].running_since = clock_boottime();
