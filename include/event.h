@@ -76,6 +76,7 @@ enum event_id {
 	/* in this event and the next, arg[0] is an enum network_problem */
 	EVENT_NETWORK_PROBLEM = 172,
 	EVENT_NETWORK_RESTORED = 173,
+	EVENT_REALTIME_SUSPENDED = 174,
 	/* 2xx: nodes and heartbeats */
 	EVENT_NODE_REACHABLE = 200,
 	/* A node is declared failed because its heartbeats have stopped. */

@@ -20,6 +20,7 @@
 #include "agent/daemon/worker_client.h"
 #include "agent/daemon/fence/power.h"
 #include "agent/daemon/fence/watchdog.h"
+#include "agent/daemon/node/realtime.h"
 #include "agent/daemon/shutdown_timeout.h"
 #include "agent/daemon/node/bpf.h"
 #include "agent/daemon/node/prereq.h"
@@ -600,6 +601,8 @@ static void settle_pending_work(struct agent *agent)
 		hot_restart_record_peerless(agent->hot_restart,
 					    is_two_node_survivor(agent, &self, now) ? now
 										    : HA_TIME_ZERO);
+	if (realtime_update_suspension(now))
+		context_log_event(&agent->ctx, EVENT_REALTIME_SUSPENDED, 0, 0, "");
 	publish_logged_events(&agent->ctx);
 	api_run_pending_work(&agent->api, now);
 }

@@ -163,6 +163,10 @@ static const struct event_info catalogue[] = {
 	 "{origin} has a network problem{text}. For details, run: holdfast status"},
 	{EVENT_NETWORK_RESTORED, EVENT_NOTICE, "network-restored", {"kind of problem"},
 	 "a network problem on {origin} is resolved{text}"},
+	{EVENT_REALTIME_SUSPENDED, EVENT_WARNING, "realtime-suspended", {NULL},
+	 "holdfastd on {origin} uses more than a third of a processor, and has given up its "
+	 "real-time priority until that ends{text}. The node may be too slow for its number of "
+	 "groups or its detection_time"},
 	{EVENT_NODE_REACHABLE, EVENT_NOTICE, "node-reachable", {"incarnation"},
 	 "node {node} is reachable{text}"},
 	{EVENT_NODE_UNREACHABLE, EVENT_WARNING, "node-unreachable",

@@ -8,6 +8,9 @@
  */
 
 #include "lib/util/cleanup.h"
+#include "lib/util/time.h"
+
+#include <stdbool.h>
 
 /*
  * The daemon's real-time priority: above all normal processes, but below the kernel's own real-time
@@ -15,8 +18,17 @@
  */
 #define REALTIME_PRIORITY 10
 
-/* Sets SCHED_RR for this process. Its children get normal scheduling. Returns 0 or -errno. */
+/*
+ * Sets SCHED_RR for this process. Its children get normal scheduling. While the process uses more
+ * than a third of a processor, a handler of SIGXCPU suspends that priority, because nothing else
+ * could run on a kernel without real-time throttling. Returns 0 or -errno.
+ */
 _must_check_ int realtime_enable_scheduling(void);
+/*
+ * Ends a suspension when the load has been low for some seconds. Call this about once a second.
+ * Returns true once for each new suspension.
+ */
+bool realtime_update_suspension(ha_time now);
 /* Restores normal scheduling and unlocks memory, before exec(). */
 void realtime_disable(void);
 /*
