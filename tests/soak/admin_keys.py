@@ -60,7 +60,8 @@ VALUES = {
         operate_group = "adm"; view_group = "users"; admin_group = "sudo"; realtime = false;
         event_records = 4096;''',
     'watchdog': 'device = "/dev/other"; timeout = "3s";',
-    'nodes': 'name = "m2"; links = [ "10.1.0.22" ]; votes = 2; witness = true; fence_delay = "1s";',
+    'nodes': 'name = "m2"; links = [ "10.1.0.22" ]; votes = 2; witness = true; fence_delay = "1s"; '
+    'machine = "physical";',
     'fence': 'devices = "bmc-n2";',
     'fencing': '''action = "off"; retries = 2; retry_wait = "2s"; priority_delay = "3s";
         check_interval = "6s";''',
