@@ -915,7 +915,7 @@ static const struct event_info catalogue[] = {
 	 "{origin} has had no path to a disk of group {group} for {0time}, and no other node can "
 	 "take the group over now. The group stays on {origin} until a path is restored{text}"},
 	{EVENT_MACHINE_PAUSABLE, EVENT_INFO, "machine-pausable", {NULL},
-	 "{origin} is a virtual machine, or of an unknown kind, and may be paused"},
+	 "{origin} is a virtual machine, or of an unknown kind, and may be paused{text}"},
 };
 /* clang-format on */
 

@@ -137,6 +137,7 @@ static const json_t *manager_reply(manager_handler_fn *answer)
 	json_t *json;
 
 	state_copy_refresh(&q);
+	q.admin = true; /* For other clients, this incomplete configuration would be printed. */
 	q.parameters = json_from_text("{'lists': []}");
 	json = answer(&q);
 	json_decref(q.parameters);

@@ -24,6 +24,7 @@ struct parse_case {
 static const struct parse_case PARSE[] = {
 	{K1 "\n", 1, NULL},
 	{K1, 1, NULL},
+	{" " K1, 1, NULL},
 	{K1 "  \r\n\n", 1, NULL},
 	{"# a comment\n\n" K1 "\n# another\n" K2 "\n", 2, NULL},
 	{"", -EINVAL, "no key"},
@@ -34,7 +35,6 @@ static const struct parse_case PARSE[] = {
 	{"#\n0" K1, -EINVAL, "line 2: not 64"},
 	{"\n\nabc\n", -EINVAL, "line 3: not 64"},
 	{"g" K2, -EINVAL, "line 1: not 64"},
-	{" " K1, -EINVAL, "line 1: not 64"},
 	{"x111111111111111111111111111111111111111111111111111111111111111", -EINVAL,
 	 "line 1: not"},
 	{"1111111111111111111111111111111111111111111111111111111111111 11", -EINVAL,
