@@ -10,6 +10,7 @@
 #include "lib/util/cleanup.h"
 
 #include <jansson.h>
+#include <stdbool.h>
 #include <time.h>
 
 struct certificate {
