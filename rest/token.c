@@ -6,6 +6,7 @@
 #include "lib/util/hex.h"
 #include "lib/util/log.h"
 
+#include <assert.h>
 #include <endian.h>
 #include <errno.h>
 #include <gnutls/crypto.h>
