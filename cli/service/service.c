@@ -21,13 +21,10 @@
 
 #define ISOLATION_LIMITS                                                                       \
 	"This isolation does not cover a virtual machine that is paused, or work that other\n" \
-	"programs do for the service, such as a relay behind a Unix socket. For the latter,\n" \
+	"programs do for the service while holdfastd hangs. For the latter,\n"                 \
 	"add --no-isolate. See \"Isolation\" in the manual's guarantees.\n"
 
-#define BEST_EFFORT_NOTE                                                                  \
-	"It is also isolated, so that it can continue after a network outage. If other\n" \
-	"programs reach the network for it, such as a relay behind a Unix socket, add\n"  \
-	"--no-isolate.\n"
+#define BEST_EFFORT_NOTE "It is also isolated, so that it can continue after a network outage.\n"
 
 #define CLONE_OFFER                                                                       \
 	"With only an arbiter, both nodes could run the service at once. A stateless\n"   \

@@ -295,7 +295,7 @@ def test_first_watchdog_service_needs_no_cluster_stop(use_cluster):
     assert 'the kernel blocks' in c.run('n1', ADD)
     owner = c.wait_group('n3', 'app')['current']
     before = c.main_pid(owner)
-    packet_socket = 'import signal, socket; s = socket.socket(socket.AF_PACKET); signal.pause()'
+    packet_socket = 'from socket import *; s = socket(AF_PACKET, SOCK_RAW); s.recv(1)'
     c.install_unit(f'ExecStart=python3 -c "{packet_socket}"', 'second')
     output = c.run('n1', 'holdfast service add second --check none')
     assert 'has a PACKET socket' in output and 'the watchdog resets' in output, output
