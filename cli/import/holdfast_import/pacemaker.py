@@ -541,7 +541,8 @@ class Pacemaker:
                 self.report_to_check(
                     monitor,
                     'Pacemaker does not monitor the clone that this resource needs. Holdfast '
-                    f'checks it every {monitor["interval"]}, with a timeout of {monitor["timeout"]}',
+                    f'checks it every {monitor["interval"]}, '
+                    f'with a timeout of {monitor["timeout"]}',
                 )
             self.monitors.append(monitor)
 
