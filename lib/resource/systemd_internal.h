@@ -48,7 +48,8 @@ struct unit_operation {
 	bool reloaded;		/* systemd has read the drop-in that attaches the filter */
 	bool best_effort;	/* the unit starts without that filter if necessary (K26) */
 	bool rewritten; /* the drop-in was rewritten, so systemd may have an older version loaded */
-	char job[PATH_SIZE]; /* D-Bus object path of the systemd job; "": not known yet */
+	uint64_t reloads_before; /* systemd.reloads when the drop-in was written */
+	char job[PATH_SIZE];	 /* D-Bus object path of the systemd job; "": not known yet */
 	/* a job of this unit that ended before systemd replied to our request */
 	char early_job[PATH_SIZE];
 	char early_result[RESULT_SIZE]; /* the result of `early_job` */
@@ -68,6 +69,7 @@ struct systemd {
 	sd_event_source *disconnect_source;
 	struct unit_operation *operations;
 	size_t n_operations;
+	uint64_t reloads; /* the number of reloads that were requested */
 	struct unit_watch *watches;
 	struct known_server servers[RESOURCES_MAX]; /* by the number of the watch */
 	/* timer for reconnecting to systemd and resuming the unit watches */

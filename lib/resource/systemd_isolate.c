@@ -81,6 +81,7 @@ static int write_filter_drop_in(const struct systemd *systemd, const char *unit,
 
 static int request_daemon_reload(struct systemd *systemd, const struct systemd_call *call)
 {
+	systemd->reloads++;
 	return sd_bus_call_method_async(systemd->bus, call->slot, MANAGER_NAME, MANAGER_PATH,
 					MANAGER_INTERFACE, "Reload", call->on_reply, call->userdata,
 					NULL);
@@ -104,10 +105,24 @@ void systemd_end_isolation(struct systemd *systemd, const char *unit)
 
 static int on_daemon_reloaded(sd_bus_message *, void *userdata, sd_bus_error *);
 
+static int query_filter_path(struct unit_operation *op);
+
+/*
+ * A reload takes systemd long, and reads the drop-ins of all units. If another operation has
+ * requested one meanwhile, the next query therefore only has to queue behind that request.
+ */
+static int load_drop_in(struct unit_operation *op)
+{
+	const struct systemd_call call = {&op->call, on_daemon_reloaded, op};
+
+	return op->systemd->reloads > op->reloads_before
+		       ? query_filter_path(op)
+		       : request_daemon_reload(op->systemd, &call);
+}
+
 static int on_filter_path_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 {
 	struct unit_operation *op = userdata;
-	const struct systemd_call call = {&op->call, on_daemon_reloaded, op};
 	bool reloaded = op->reloaded,
 	     known = reply_lists_filter(m, op->program) && (reloaded || !op->rewritten);
 
@@ -122,7 +137,7 @@ static int on_filter_path_reply(sd_bus_message *m, void *userdata, sd_bus_error 
 	else if (reloaded)
 		systemd_fail_operation(
 			op, "the unit cannot be isolated: it already sets other IP filters");
-	else if (request_daemon_reload(op->systemd, &call) < 0)
+	else if (load_drop_in(op) < 0)
 		systemd_fail_operation(op,
 				       "the unit cannot be isolated: systemd is not responding");
 	return 0;
@@ -187,6 +202,7 @@ int systemd_prepare_isolation(struct unit_operation *op, const char *program, un
 
 	op->best_effort = flags & SYSTEMD_BEST_EFFORT;
 	op->rewritten = r > 0;
+	op->reloads_before = op->systemd->reloads;
 	op->program = strdup(program);
 	if (r < 0 || !op->program)
 		return r < 0 ? r : -ENOMEM;

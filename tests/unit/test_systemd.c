@@ -602,6 +602,14 @@ UNIT_TEST(isolation_drop_in_is_loaded_once)
 	assert_int_equal(w->reloads, 3);
 }
 
+UNIT_TEST(probes_of_many_isolated_units_share_one_reload)
+{
+	for (uint32_t i = 1; i <= 30; i++)
+		assert_int_equal(systemd_probe_isolated_unit(w->systemd, i, UNIT, PROGRAM, 0), 0);
+	wait_for_completions(w, 30);
+	assert_int_equal(w->reloads, 1);
+}
+
 UNIT_TEST(start_fails_without_isolation)
 {
 	w->trigger = "nginx.socket";
