@@ -265,13 +265,12 @@ int freeze_job_hold(int, char **argv)
 static int thaw(int cgroup)
 {
 	pid_t pids[BATCH];
-	unsigned int n;
 	int r = cgroup_set_frozen(cgroup, ".", false);
 
-	do {
+	for (unsigned int n = BATCH; r >= 0 && n == BATCH;) {
 		n = cgroup_list_pids(cgroup, CGROUP_PARKED, pids, BATCH);
-		r = r < 0 ? r : move_processes(cgroup, ".", pids, n);
-	} while (r >= 0 && n == BATCH);
+		r = move_processes(cgroup, ".", pids, n);
+	}
 	r = for_each_part(cgroup, thaw_part) ?: r;
 	cgroup_remove(cgroup, CGROUP_PARKED);
 	return r;
