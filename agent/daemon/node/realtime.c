@@ -92,7 +92,8 @@ static void on_quantum_used(int)
 	if (ha_time_since(now, limit.quantum_began) < 3 * QUANTUM_US) {
 		(void)sched_setscheduler(0, SCHED_OTHER | SCHED_RESET_ON_FORK, &normal);
 		(void)setpriority(PRIO_PROCESS, 0, BUSY_NICE);
-		limit.suspended = limit.was_busy = true;
+		limit.suspended = true;
+		limit.was_busy = true;
 	}
 	limit.quantum_began = now;
 	errno = saved_errno;
@@ -133,7 +134,8 @@ bool realtime_update_suspension(ha_time now)
 	if (atomic_exchange(&limit.was_busy, false))
 		limit.resumes_at = ha_time_add(now, SUSPENSION_US);
 	if (limit.reported && ha_time_reached(limit.resumes_at, now)) {
-		limit.suspended = limit.reported = false;
+		limit.suspended = false;
+		limit.reported = false;
 		(void)setpriority(PRIO_PROCESS, 0, limit.usual_nice);
 		(void)set_realtime_priority(); /* It has been allowed before. */
 	}
@@ -148,7 +150,8 @@ void realtime_disable(void)
 		(void)timer_delete(limit.timer);
 	if (limit.suspended)
 		(void)setpriority(PRIO_PROCESS, 0, limit.usual_nice);
-	limit.active = limit.reported = limit.suspended = false;
+	limit.suspended = false;
+	limit.active = limit.reported = false;
 	/* cannot fail: lowering the priority is always allowed */
 	(void)sched_setscheduler(0, SCHED_OTHER, &normal);
 	(void)munlockall();
