@@ -271,9 +271,10 @@ static int thaw(int cgroup)
 		n = cgroup_list_pids(cgroup, CGROUP_PARKED, pids, BATCH);
 		r = move_processes(cgroup, ".", pids, n);
 	}
-	r = for_each_part(cgroup, thaw_part) ?: r;
+	int parts = for_each_part(cgroup, thaw_part);
+
 	cgroup_remove(cgroup, CGROUP_PARKED);
-	return r;
+	return parts < 0 ? parts : r;
 }
 
 int freeze_job_thaw(int, char **argv)
