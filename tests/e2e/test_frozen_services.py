@@ -47,8 +47,9 @@ class Workers(ReadmeCluster):
         self.wait(f'a job on {node}', lambda: len(self.jobs(node)) > count)
 
     def park(self, owner, nodes):
-        """Returns the jobs that the owner has handed over until it was frozen."""
-        for node in nodes:
+        """Returns the jobs that the owner has handed over until it was frozen. The owner is
+        blocked last, because the others would replace it if they still had each other."""
+        for node in sorted(nodes, key=lambda node: node == owner):
             self.block(node)
         self.wait('parking', lambda: self.group(owner, 'app')['parked'])
         self.wait('a second without a job', lambda: self.is_idle(owner), limit=15)
@@ -59,8 +60,8 @@ class Workers(ReadmeCluster):
         time.sleep(1)
         return self.jobs(node) == before
 
-    def reconnect(self):
-        for node in self.names:
+    def reconnect(self, owner):
+        for node in sorted(self.names, key=lambda node: node != owner):
             self.block(node, False)
         self.wait_healthy()
 
@@ -76,14 +77,14 @@ def test_parked_service_waits_and_never_acts_after_its_replacement(c):
     jobs = c.park(owner, c.names)
     time.sleep(3)  # longer than the unit's watchdog
     assert c.jobs(owner) == jobs
-    c.reconnect()
+    c.reconnect(owner)
     c.wait_working(owner)
     assert c.main_pid(owner) == pid and not c.events(owner, 'group-stopping')
     c.run(owner, f'grep "/app.service$" /proc/{pid}/cgroup')
 
     jobs = c.park(owner, [owner])
     c.wait_working(other)
-    c.reconnect()
+    c.reconnect(owner)
     assert c.jobs(owner) == jobs and not c.main_pid(owner)
     assert c.events(owner, 'stop-forced')
     c.run(other, f'holdfast group move app {owner}')
@@ -105,7 +106,7 @@ def test_next_daemon_does_not_thaw_the_service(c):
     jobs = c.park(owner, [owner])
     c.run(owner, 'systemctl kill --kill-whom=main --signal=KILL holdfast')
     c.wait('the stop', lambda: not c.main_pid(owner))
-    c.reconnect()
+    c.reconnect(owner)
     assert c.jobs(owner) == jobs
 
 
@@ -118,7 +119,7 @@ def test_systemd_does_not_thaw_the_service(c):
     assert c.is_idle(owner) and c.jobs(owner) == jobs
     c.run(owner, f'kill -KILL {c.main_pid(owner)}')
     c.wait('the next instance to be frozen', lambda: c.is_idle(owner), limit=15)
-    c.reconnect()
+    c.reconnect(owner)
     c.wait_working(c.group('n1', 'app')['current'])
 
 
@@ -129,7 +130,7 @@ def test_service_with_a_watchdog_is_frozen(c):
     owner, other = c.add_worker()
     jobs = c.park(owner, [owner])
     c.wait_working(other)
-    c.reconnect()
+    c.reconnect(owner)
     assert c.jobs(owner) == jobs
 
 
