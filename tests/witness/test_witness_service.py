@@ -386,7 +386,10 @@ def test_root_acts_as_the_owner_of_the_state(foreign_witness, make_pairs, tmp_pa
     first, second = make_pairs(2)
     foreign_witness.start()
     foreign_witness.add(first.ticket())
-    owners = {path.lstat().st_uid for path in pathlib.Path(foreign_witness.state).rglob('*')}
+    owners = set()
+    for path in pathlib.Path(foreign_witness.state).rglob('*'):
+        with contextlib.suppress(FileNotFoundError):  # The service renames a file at each write.
+            owners.add(path.lstat().st_uid)
     assert owners == {NOBODY}
     credentials = pathlib.Path(f'/proc/{foreign_witness.process.pid}/status').read_text()
     assert 'CapPrm:\t0000000000000000' in credentials
