@@ -3,7 +3,7 @@
 #define HF_DISK_FS_LOGICAL_VOLUME_H
 
 /*
- * Handles logical volumes whose metadata another node may have changed (docs/storage-changes.md,
+ * Handles logical volumes whose metadata another node may have changed (docs/design/disk-paths.md,
  * E31, E32). A `volume` is a path, "/dev/GROUP/NAME" or "/dev/mapper/GROUP-NAME"; it need not be
  * active. Each call may block as long as a disk does. Failures return -errno and set `errmsg`.
  */

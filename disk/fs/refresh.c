@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Refreshes what this node's kernel has cached about shared disks (docs/storage-changes.md). */
+/* Refreshes what this node's kernel has cached about shared disks (docs/design/disk-paths.md). */
 #include "disk/fs/refresh.h"
 
 #include "disk/scsi/backing.h"

@@ -3,7 +3,7 @@
 #define HF_DISK_FS_REFRESH_H
 
 /*
- * Refreshes what this node's kernel has cached about shared disks (docs/storage-changes.md). Each
+ * Refreshes what this node's kernel has cached about shared disks (docs/design/disk-paths.md). Each
  * call may block as long as a disk does.
  */
 

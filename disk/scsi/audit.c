@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Checks the storage stack below a shared disk for `config check`, `config apply` and `disk init`
- * (docs/san.md).
+ * (docs/shared-disk.md).
  */
 #include "disk/scsi/audit.h"
 

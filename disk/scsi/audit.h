@@ -4,7 +4,7 @@
 
 /*
  * Checks the storage stack below a shared disk for `config check`, `config apply` and `disk init`
- * (docs/san.md). An audit changes nothing and opens no device. It reads sysfs, and runs the
+ * (docs/shared-disk.md). An audit changes nothing and opens no device. It reads sysfs, and runs the
  * reporting commands of multipath-tools and LVM, each with a time limit.
  */
 

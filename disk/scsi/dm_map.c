@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Direct access to the device mapper, for a stop that must not wait for a disk (docs/disk-stop.md).
+ * Direct access to the device mapper, for a stop that must not wait for a disk
+ * (docs/design/disk-paths.md).
  */
 #include "disk/scsi/backing.h"
 #include "disk/scsi/queueing.h"

@@ -4,7 +4,8 @@
 
 /*
  * `holdfast-disk paths` periodically checks the paths to shared disks, and the other prerequisites
- * of a takeover (docs/storage-paths.md, E20 and E24). include/ipc/disk.h describes the protocol.
+ * of a takeover (docs/design/disk-paths.md, E20 and E24). include/ipc/disk.h describes the
+ * protocol.
  */
 
 #include "include/scsi_pr.h"

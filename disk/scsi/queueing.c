@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Fails all I/O that dm-multipath has queued on a map without a working path, and restores the
- * administrator's queueing setting afterwards (docs/disk-stop.md, E14 and E15).
+ * administrator's queueing setting afterwards (docs/design/disk-paths.md, E14 and E15).
  */
 #include "disk/scsi/queueing.h"
 

@@ -4,7 +4,7 @@
 
 /*
  * Fails all I/O that dm-multipath has queued on a map without a working path, and restores the
- * administrator's queueing setting afterwards (docs/disk-stop.md, E14 and E15).
+ * administrator's queueing setting afterwards (docs/design/disk-paths.md, E14 and E15).
  *
  * A journal in the run directory lists the maps whose queueing is off, one kernel name per line.
  * The journal's path is the path of the resource's mount record plus DISK_QUEUEING_SUFFIX. The

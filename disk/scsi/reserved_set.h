@@ -3,7 +3,7 @@
 #define HF_DISK_SCSI_RESERVED_SET_H
 
 /*
- * Tracks the disks that a running resource has reserved (docs/storage-changes.md, E34). A disk
+ * Tracks the disks that a running resource has reserved (docs/design/disk-paths.md, E34). A disk
  * without a reservation has either lost the reservation or has just joined the volume group. A lost
  * reservation stops the resource (E7). A list of the reserved disks in the run directory tells the
  * two cases apart.

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Checks the prerequisites for starting a disk resource on this node, other than a working path to
- * the disk (docs/storage-paths.md, E24).
+ * the disk (docs/design/disk-paths.md, E24).
  */
 #include "disk/scsi/backing.h"
 #include "disk/scsi/multipath_conf.h"

@@ -34,27 +34,14 @@ A health check shows that the server answers, but not that its back ends work.
 CONCLUSION = """\
 ## Podman and Docker Compose
 
-Run `holdfast service add UNIT --address 10.0.0.100/24` for [the unit](container.md) that starts the
-container or the Compose project.
+Run `holdfast service add UNIT --address 10.0.0.100/24` for [the
+unit](service.md#containers-with-podman) that starts the container or the Compose project.
 
 - **Data:** the volumes and the writable bind mounts.
 - **Health check:** the protocol that a published port suggests. For Compose, a second monitor
   checks that no container has died.
 - **Limits:** A restart policy is refused. Docker cannot be isolated. Its containers run outside
   the unit, so a busy one is restarted as soon as its check has failed three times.
-
-## What is tested
-
-`make check-apps` installs each application on Debian 12 and 13, in a pair with fencing and a shared
-disk. A real client then uses it after a move, a power cut, the return of the node, a reinstallation
-of the package on both nodes, and a kill of the server. If the application has a health check, a
-frozen server must be reported within 30 s. Each application with data is added once more without
-the data paths of its profile, and must keep a client's record after the advice has been followed.
-WordPress and Exim are tested too, although they have no profile.
-
-The nodes are containers with emulated BMCs, and the power cut is a forced shutdown of ext4. The
-tests do not cover AppArmor, SELinux or a major upgrade of an application. Isolation is tested with
-nginx, Unbound, Postfix, Mosquitto and Podman.
 """
 
 

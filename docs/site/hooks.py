@@ -13,7 +13,7 @@ LINK = re.compile(r'\[([^\]]+)\]\(([^)#\s:]+)(#[^)]*)?\)')
 MAN_PAGE = re.compile(r'(.*/)?man/[\w.-]+\.[1-8]')
 # Administrators use the search, so it omits the documents for developers.
 UNSEARCHED = re.compile(
-    r'design/|decisions/|site/|ARCHITECTURE|index\.html|.*#(what-is-tested|see-also)$'
+    r'design/|decisions/|site/|(ARCHITECTURE|releasing|index|reference)\.html|.*#see-also$'
 )
 
 

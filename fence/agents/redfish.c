@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * fence_holdfast_redfish: power control of a computer system through its BMC (docs/redfish.md).
+ * fence_holdfast_redfish: power control of a computer system through its BMC.
  *
  * Only the system's PowerState "Off" counts as off. The reply to a command and the state of its
  * task can show that the command failed, but never that the command succeeded.

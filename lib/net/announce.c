@@ -8,9 +8,9 @@
 
 /*
  * The intervals, in milliseconds, between the announcements that follow the start of a floating IP
- * (docs/networks.md). After this series, the interval is config.refresh_s. The short intervals make
- * up for a lost or throttled packet. The series lasts for more than a minute because a switch port
- * can have a carrier without forwarding, for up to 50 s with spanning tree.
+ * (docs/design/announcements.md). After this series, the interval is config.refresh_s. The short
+ * intervals make up for a lost or throttled packet. The series lasts for more than a minute because
+ * a switch port can have a carrier without forwarding, for up to 50 s with spanning tree.
  */
 /* clang-format off */
 static const uint16_t series_ms[] = {

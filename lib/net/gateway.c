@@ -3,8 +3,8 @@
  * Probes the default gateway to find out whether the announcements of floating IPs have reached the
  * network. Announcements are not acknowledged, and a switch port can have a carrier without
  * forwarding packets. An ARP or ND reply from the gateway proves that the port forwards
- * (docs/networks.md). The result affects only when addresses are announced, never which node owns
- * them.
+ * (docs/design/announcements.md). The result affects only when addresses are announced, never which
+ * node owns them.
  */
 #include "lib/net/internal.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Runs `holdfast-disk audit` for the shared disks of a configuration, and decides which findings
- * are errors (docs/san.md, "What the checks report"). The daemon never runs the audit when it loads
+ * are errors (docs/design/disk-paths.md). The daemon never runs the audit when it loads
  * a configuration, because a node must be able to boot and restart while its storage is
  * unavailable.
  */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Keeps the stop of a group from hanging on a multipath device that has lost all its paths
- * (docs/disk-stop.md, E14 and E15).
+ * (docs/design/disk-paths.md, E14 and E15).
  */
 #include "lib/resource/unblock.h"
 

@@ -4,9 +4,9 @@
 
 /*
  * Keeps the stop of a group from hanging on a multipath device that has lost all its paths
- * (docs/disk-stop.md, E14 and E15). The services that use a disk stop before it, and cannot exit
- * while their I/O is queued. Queued I/O is therefore made to fail as soon as the core decides to
- * stop the disk, before the disk's own stop operation begins. Queueing is restored only when the
+ * (docs/design/disk-paths.md, E14 and E15). The services that use a disk stop before it, and cannot
+ * exit while their I/O is queued. Queued I/O is therefore made to fail as soon as the core decides
+ * to stop the disk, before the disk's own stop operation begins. Queueing is restored only when the
  * rest of the group has stopped, because closing a LUKS mapping below the disk also does I/O.
  *
  * A periodic check compares the core's target state with the journal that holdfast-disk keeps in

@@ -21,7 +21,7 @@ void availability_print_rows(FILE *out, const json_t *reply, availability_row_fn
 /* Returns the share of the recorded time without a known interruption, or -1 without records. */
 double availability_get_share(const json_t *totals);
 
-/* docs/availability.md describes the columns and the metrics. */
+/* holdfast(8) describes the columns and the metrics. */
 void availability_print_csv_totals(FILE *out, const json_t *reply);
 void availability_print_csv_interruptions(FILE *out, const json_t *reply);
 void availability_print_metrics(FILE *out, const json_t *reply);

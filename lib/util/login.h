@@ -2,7 +2,7 @@
 #ifndef HF_LIB_UTIL_LOGIN_H
 #define HF_LIB_UTIL_LOGIN_H
 
-/* Finds the login name of the person behind a process, for the audit trail (docs/auditing.md). */
+/* Finds the login name of the person behind a process, for the audit trail (docs/monitoring.md). */
 
 #include <sys/types.h>
 

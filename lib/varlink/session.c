@@ -154,7 +154,7 @@ const char *varlink_call_origin(const struct varlink_call *call)
 	return call->session->origin[0] ? call->session->origin : NULL;
 }
 
-/* ---- the requester (docs/auditing.md) ---- */
+/* ---- the requester (docs/monitoring.md) ---- */
 
 char *varlink_call_format_requester(const struct varlink_call *call,
 				    char requester[VARLINK_REQUESTER_SIZE])

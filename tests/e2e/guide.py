@@ -10,7 +10,7 @@ A comment of the form `<!-- test: DIRECTIVE -->` precedes each fenced code block
     edit NODE              applies a diff with `holdfast config edit`; one without context appends
     output                 each line must occur in the previous output; "..." matches any text
     custom                 the test takes the text from the guide and handles it itself
-    skip REASON            the block is not run, which the page must tell the reader
+    skip REASON            the block is not run
 """
 import collections
 import re
@@ -28,16 +28,23 @@ TOKEN = re.compile(
 )
 
 
-def read_blocks(page):
+def read_blocks(page, start=None, end=None):
+    """Yields the blocks from the heading `start` up to, but without, the heading `end`."""
     text, section = Path(TOP, 'docs', page).read_text(encoding='utf-8'), None
     for match in TOKEN.finditer(text):
         if match['heading']:
             section = match['heading']
-            continue
-        action, *arguments = (match['directive'] or 'none').split()
-        line = text.count('\n', 0, match.start()) + 1
-        body = re.sub(f'(?m)^{match["indent"]}', '', match['text'])
-        yield Block(section, line, match['language'], action, arguments, body)
+            if section == end:
+                assert not start, f'{page} lacks "{start}"'
+                return
+            if section == start:
+                start = None
+        elif not start:
+            action, *arguments = (match['directive'] or 'none').split()
+            line = text.count('\n', 0, match.start()) + 1
+            body = re.sub(f'(?m)^{match["indent"]}', '', match['text'])
+            yield Block(section, line, match['language'], action, arguments, body)
+    assert not start and not end, f'{page} lacks "{start or end}"'
 
 
 def apply_diff(config, diff):
@@ -50,11 +57,12 @@ def apply_diff(config, diff):
 
 
 class Guide:
-    """Runs the blocks of a page in order. Leaving the `with` statement runs the remaining ones."""
+    """Runs the blocks of a page, or of the part that `start` and `end` select as for read_blocks(),
+    in order. Leaving the `with` statement runs the remaining ones."""
 
-    def __init__(self, machines, page):
+    def __init__(self, machines, page, start=None, end=None):
         self.machines, self.page, self.output = machines, page, ''
-        self.blocks = [b for b in read_blocks(page) if b.action not in ('none', 'skip')]
+        self.blocks = [b for b in read_blocks(page, start, end) if b.action not in ('none', 'skip')]
         assert self.blocks, f'{page} has nothing to run'
 
     def __enter__(self):

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests the names and commands that events record (docs/auditing.md)."""
+"""Tests the names and commands that events record (docs/monitoring.md)."""
 import os
 import subprocess
 from pathlib import Path

@@ -343,7 +343,7 @@ class SlowToStop(ReservedDiskCluster):
 @pytest.mark.slow
 def test_incomplete_stop(use_cluster):
     """Tests stops that do not complete. Until a node has released the disk, the cluster must assume
-    that the node can still write to it (docs/disk-stop.md)."""
+    that the node can still write to it (docs/design/disk-paths.md)."""
     c = use_cluster(SlowToStop())
     c.up()
     c.ready('db')

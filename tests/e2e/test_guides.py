@@ -11,7 +11,7 @@ from guide import Guide, read_blocks
 from machines import CONFIG, StockMachines
 
 pytestmark = [pytest.mark.root, pytest.mark.stock]
-PAIR = next(read_blocks('configuration.md')).text
+PAIR = next(read_blocks('tasks.md', 'Change the configuration')).text
 TRIO = PAIR.replace(' arbiter = "10.0.0.254";', '').replace(
     '"10.0.0.2" ]; }', '"10.0.0.2" ]; },\n    { name = "n3"; links = [ "10.0.0.3" ]; }'
 )
@@ -22,7 +22,7 @@ PING = 'ping -c 1 -W 1'
 
 @pytest.fixture
 def pair(use_cluster):
-    """The example cluster of configuration.md, with its group on n1."""
+    """The example cluster of tasks.md, with its group on n1."""
     c = use_cluster(StockMachines()).up().create_cluster(PAIR)
     place(c, 'web', 'n1')
     return c
@@ -58,7 +58,6 @@ def join(c, invitation, node, command, options='', answers=None):
 def test_quick_start(use_cluster):
     c = use_cluster(StockMachines(3, holdfast=None)).up()
     with Guide(c, 'quick-start.md') as guide:
-        guide.blocks.pop()  # the variant with an arbiter
         terminals = [c.terminal('n1', guide.custom())]
         for node in 'n2', 'n3':
             code = terminals[0].expect(r'code: (\S+)\s')[1]
@@ -68,19 +67,20 @@ def test_quick_start(use_cluster):
         for terminal in terminals:
             assert terminal.finish() == 0, terminal.output
         c.witness_keys = {'n3': None}
-        place(c, 'main', 'n1')
+        guide.through('Protect nginx')
+        place(c, 'nginx', 'n1')
         guide.through('Check the status')
         c.die('n1')
         assert 'n2' in guide.through('Test a failover')
         c.boot('n1')
         c.wait_healthy()
-        assert c.group('n1', 'main')['current'] == 'n2'
-    c.wait_group('n1', 'main', current=['n1'])
+        assert c.group('n1', 'nginx')['current'] == 'n2'
+    c.wait_group('n1', 'nginx', current=['n1'])
 
 
 def test_quick_start_with_two_machines(use_cluster):
     c = use_cluster(StockMachines()).up()
-    join(c, Guide(c, 'quick-start.md').blocks[-1].text, 'n2', 'holdfast join 10.0.0.1')
+    join(c, Guide(c, 'two-nodes.md').custom(), 'n2', 'holdfast join 10.0.0.1')
     place(c, 'main', 'n1')
     c.die('n1')
     c.wait_for('client', f'{PING} 10.0.0.100')
@@ -90,13 +90,14 @@ def test_configuration_and_floating_ips(pair):
     def tuned_nodes():
         return [node for node in pair.names if '"2s"' in pair.path(node, CONFIG).read_text()]
 
-    with Guide(pair, 'configuration.md') as guide:
+    guide = Guide(pair, 'tasks.md', 'Change the configuration', 'Preferred node and failback')
+    with guide:
         guide.custom()
         guide.through('Tune the failover time')
         # A daemon writes the file and its .previous copy after it has applied the configuration.
         pair.wait('all nodes to write the new file', lambda: tuned_nodes() == pair.names)
     pair.wait('all nodes to write the previous file', lambda: not tuned_nodes())
-    with Guide(pair, 'floating-ips.md') as guide:
+    with Guide(pair, 'floating-ips.md', end='HAProxy or nginx with a VIP') as guide:
         guide.step()
         pair.wait_for('client', f'{PING} 10.0.0.101; {PING} fd00::100')
         assert 'n1' in guide.through('Find the node that has a VIP')
@@ -106,7 +107,8 @@ def test_configuration_and_floating_ips(pair):
 
 
 def test_placement(pair):
-    with Guide(pair, 'placement.md') as guide:
+    guide = Guide(pair, 'tasks.md', 'Preferred node and failback', 'Health checks and scripts')
+    with guide:
         guide.through('Delay a failback')
         # The next block edits the file, which the daemon may write after `set` has returned.
         pair.wait('the new file', lambda: 'failback_delay' in pair.path('n1', CONFIG).read_text())
@@ -133,15 +135,15 @@ def test_twelve_tasks(use_cluster):
     def instance():
         return owner(), c.run(owner(), 'systemctl show -P InvocationID nginx')
 
-    with Guide(c, 'tasks.md') as guide:
-        guide.through('1. See the services')
+    with Guide(c, 'tasks.md', end='Change the configuration') as guide:
+        guide.through('List the services')
         before = instance()
-        guide.through('2. Restart a service')
+        guide.through('Restart a service')
         assert instance() != before
-        guide.through('3. Change its address')
+        guide.through('Change the address of a service')
         c.wait_for('client', f'{CURL} http://10.0.0.110/')
         before = instance()
-        guide.through('6. Sit out a short pause of its node')
+        guide.through('Tolerate a short pause of a node')
         assert instance() == before
         keys = ' '.join(c.run('n1', 'holdfast set nginx').split())
         assert all(text in keys for text in ('debian.html', 'interval 10s', 'failover_delay 2s'))
@@ -150,20 +152,20 @@ def test_twelve_tasks(use_cluster):
             c.wait('a restart', lambda: instance()[1].strip() not in ('', before[1].strip()))
             assert owner() == before[0]
             before = instance()
-        guide.through('7. Prefer a node')
+        guide.through('Prefer a node')
         assert owner() == 'n2'
-        guide.through('8. Ban it from a node')
+        guide.through('Ban a service from a node')
         assert owner() == 'n1'
-        guide.through('9. Keep two services apart, or together')
+        guide.through('Keep two services apart or together (anti-affinity)')
         assert owner('memcached') != owner()
         c.wait_healthy()
         c.add_watchdogs()
         before, node = instance(), owner('memcached')
         process = c.run(node, 'systemctl show -P MainPID memcached')
-        guide.through('10. Enable the watchdog on all nodes')
+        guide.through('Enable the watchdog on all nodes')
         assert instance() == before and c.status('n1')['watchdog']
-        assert guide.through('11. Report the downtime').count(' crash ') == 3
-        guide.through('12. Take a service out of the cluster')
+        assert guide.through('Report the downtime').count(' crash ') == 3
+        guide.through('Take a service out of the cluster')
         assert c.run(node, 'systemctl show -P MainPID memcached') == process
         assert 'memcached' not in c.run('n1', 'holdfast service list')
         c.wait_healthy()
@@ -179,7 +181,7 @@ def test_twelve_tasks(use_cluster):
 
 
 def test_health_checks(pair):
-    with Guide(pair, 'health-checks.md'):
+    with Guide(pair, 'tasks.md', 'Health checks and scripts'):
         pass
     pair.wait_monitor('n1', 'web-check', 'Normal')
     pair.run('n1', 'touch /run/web-disabled')
@@ -190,7 +192,7 @@ def test_load_balancer(pair):
     pair.ip('c', 'addr add 10.0.0.21/24 dev eth0', 'addr add 10.0.0.22/24 dev eth0')
     backend = [sys.executable, '-m', 'http.server', '-d', f'{pair.dir}/image', '8080']
     pair.spawn('c', backend, 'backend.log')
-    with Guide(pair, 'load-balancer.md') as guide:
+    with Guide(pair, 'floating-ips.md', 'HAProxy or nginx with a VIP') as guide:
         guide.through('Configure the cluster')
         pair.wait_healthy()
         guide.through('Reload the proxy')
@@ -226,14 +228,14 @@ def enable_watchdogs(c, commands=None):
 def test_service_and_container(use_cluster):
     c = use_cluster(StockMachines(3)).up().create_cluster(WITNESSED)
     c.apt_install('resource-agents')
-    with Guide(c, 'service.md') as guide:
+    with Guide(c, 'service.md', end='Containers with Podman') as guide:
         enable_watchdogs(c, guide.custom())
     request, identify = f'{CURL} http://10.0.0.101/', 'podman ps --quiet'
-    with Guide(c, 'container.md') as guide:
+    with Guide(c, 'service.md', 'Containers with Podman') as guide:
         guide.through('Install Podman')
         for node in 'n1', 'n2':
             c.run(node, IMPORT_IMAGE)
-        guide.through('Configure the cluster')
+        guide.through('Add the container')
         owner = c.wait_group('n1', 'shop')['current']
 
         # The monitor detects the dead port after a firewall reload (field case ui-18).
@@ -319,7 +321,7 @@ def test_firewall(use_cluster):
 def test_fencing(pair):
     pair.bmc['n1'].start_redfish()
     before = starts(pair, 'n1')
-    with Guide(pair, 'fencing.md') as guide:
+    with Guide(pair, 'fencing.md', end='A UPS with NUT') as guide:
         guide.through('Store the BMC password')
         for node in pair.names:
             pair.run(node, 'cd /etc/holdfast; umask 77; echo secret | tee {bmc,hypervisor}.secret')
@@ -343,7 +345,8 @@ meta l4proto != udp ct state established accept
 
 def test_second_link_and_network_changes(pair):
     before = starts(pair, 'n1')
-    with Guide(pair, 'second-link.md') as guide:
+    guide = Guide(pair, 'maintenance.md', 'Add a second heartbeat link', 'Restart the network')
+    with guide:
         guide.through('Add the link')
         pair.cut('n1', 1)
     assert starts(pair, 'n1') == before
@@ -353,8 +356,8 @@ def test_second_link_and_network_changes(pair):
     pair.wait_group('n1', 'web', current=['n2'])
     pair.reconnect('n1', 0)
     pair.ip('c', 'addr add 10.0.0.253/24 dev eth0')
-    with Guide(pair, 'network-changes.md') as guide:
-        rules = FIREWALL.format(guide.custom())
+    with Guide(pair, 'maintenance.md', 'Restart the network', 'Move to a new subnet') as guide:
+        rules = FIREWALL.format(Guide(pair, 'install.md', end='Upgrade Holdfast').custom())
         for node in pair.names:
             pair.write(node, '/etc/nftables.conf', rules)
             pair.run(node, 'nft -f /etc/nftables.conf')
@@ -371,7 +374,7 @@ def test_second_link_and_network_changes(pair):
 def test_new_subnet(pair):
     before = starts(pair, 'n1')
     pair.ip('c', 'addr add 10.2.0.254/24 dev eth0')
-    with Guide(pair, 'new-subnet.md') as guide:
+    with Guide(pair, 'maintenance.md', 'Move to a new subnet') as guide:
         guide.through('Move the heartbeats')
         assert starts(pair, 'n1') == before
     assert not pair.events('n1', 'group-stopping')
@@ -387,7 +390,7 @@ def test_ups(pair):
     # n1.
     place(pair, 'web', 'n2')
     pair.write('n1', '/etc/nut/ups.seq', 'ups.status: OL\nTIMER 1\n')
-    with Guide(pair, 'ups.md') as guide:
+    with Guide(pair, 'fencing.md', 'A UPS with NUT') as guide:
         guide.substitute('usbhid-ups\nport = auto', 'dummy-ups\nport = ups.seq')
         guide.through('Set up the NUT server')
         # The nodes have no SSH server.
@@ -413,7 +416,7 @@ def test_maintenance(pair):
         pair.wait_members('n1', pair.names)
 
     place(pair, 'web', 'n1')
-    with Guide(pair, 'maintenance.md') as guide:
+    with Guide(pair, 'maintenance.md', end='Add a node') as guide:
         guide.step()
         reboot('systemctl reboot')
         pair.wait_for('n1', 'holdfast node list n1 | grep -i standby')
@@ -428,7 +431,7 @@ def test_maintenance(pair):
 def test_nodes(use_cluster):
     c = use_cluster(StockMachines(3)).up().create_cluster(PAIR, ['n1', 'n2'])
     before = starts(c, 'n1')
-    with Guide(c, 'nodes.md') as guide:
+    with Guide(c, 'maintenance.md', 'Add a node', 'Add a second heartbeat link') as guide:
         add, command = guide.custom(), guide.custom()
         join(c, add, 'n3', command)
         c.wait_healthy()
@@ -463,7 +466,7 @@ def test_access_upgrade_and_uninstall(pair):
         'cd /etc/holdfast; openssl req -x509 -newkey ed25519 -nodes -subj /CN=n1 '
         '-keyout rest.key -out rest.crt',
     )
-    with Guide(pair, 'access.md') as guide:
+    with Guide(pair, 'web-ui.md', 'Use the web UI') as guide:
         guide.through('Give a user read-only or operator access')
         pair.run('n1', 'runuser -u alice holdfast status; runuser -u bob holdfast timeouts reset')
         pair.run('n1', 'runuser -u alice holdfast group stop web', status=77)
@@ -474,7 +477,7 @@ def test_access_upgrade_and_uninstall(pair):
     assert old_key not in key.read_text()
     pair.wait_for('n1', f'{CURL} --cacert /etc/holdfast/rest.crt https://n1:29009/healthz')
     pair.wait_healthy()
-    with Guide(pair, 'upgrade.md') as guide:
+    with Guide(pair, 'install.md', 'Upgrade Holdfast', 'Uninstall') as guide:
         guide.through('Upgrade Holdfast')
         assert starts(pair, 'n1') == before
     pair.wait_group('n1', 'web', current=['n2'])
@@ -485,7 +488,7 @@ def test_access_upgrade_and_uninstall(pair):
     add = 'holdfast service add mariadb --address 10.0.0.101/24 --clone --check none --yes'
     pair.run('n1', add)
     place(pair, 'mariadb', 'n1')
-    with Guide(pair, 'uninstall.md') as guide:
+    with Guide(pair, 'install.md', 'Uninstall') as guide:
         guide.substitute('10.0.0.100', '10.0.0.101')
     pair.run('client', f'{PING} 10.0.0.101')
     pair.run('client', f'{PING} 10.0.0.100', status=1)
@@ -494,7 +497,7 @@ def test_access_upgrade_and_uninstall(pair):
 
 
 def test_troubleshooting(pair):
-    with Guide(pair, 'troubleshooting.md') as guide:
+    with Guide(pair, 'troubleshooting.md', end='Collect logs for a bug report') as guide:
         guide.through('A node is unreachable or does not join')
         pair.cut('c')
         pair.die('n2')
@@ -503,7 +506,9 @@ def test_troubleshooting(pair):
 
 
 def test_backup_report_and_web_ui(pair):
-    with Guide(pair, 'web-ui.md'), Guide(pair, 'report.md'):
+    with Guide(pair, 'web-ui.md', end='Use the web UI'):
+        pass
+    with Guide(pair, 'troubleshooting.md', 'Collect logs for a bug report'):
         pass
     pair.wait_for('client', f'{CURL} --insecure https://10.0.0.1:29009/ | grep -i holdfast')
     assert 'n2/' in pair.run('n1', 'tar -tf holdfast-report.tar.gz')

@@ -8,7 +8,7 @@ from lib import BUILD, TOP, sh
 
 # The administrator installs the key of the APT repository.
 PATH = re.compile(r'/usr/(?!local|share/keyrings)[\w./-]*[/_-]holdfast[\w./*-]*', re.ASCII)
-DOCUMENT = re.compile(r'.*\.(md|svg)|COPYING.*|copyright|changelog.*')
+DOCUMENT = re.compile(r'.*\.(md|svg|png)|COPYING.*|copyright|changelog.*')
 
 
 def check_installed_paths(root):

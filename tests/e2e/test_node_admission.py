@@ -68,7 +68,7 @@ def test_addition_by_host_name_logs_no_warning(use_cluster, nodes):
 
 
 def test_rename_with_two_nodes_and_a_witness(use_cluster):
-    """Follows docs/nodes.md."""
+    """Follows docs/maintenance.md."""
     c = use_cluster(Machines(3)).up()
     c.create_cluster(WITNESSED, c.names)
     place(c, 'web', 'n1')

@@ -115,7 +115,7 @@ class RhelLikeMachines(StockMachines):
 
 
 def add_repository(c, node):
-    page = Path(TOP, 'docs/packages.md').read_text(encoding='utf-8')
+    page = Path(TOP, 'docs/install.md').read_text(encoding='utf-8')
     script = textwrap.dedent(re.search(r'(?s)    cat >/etc/yum.*?\n    S\n', page)[0])
     c.run(node, script.replace('https://www.example.com', 'file:///opt'))
 

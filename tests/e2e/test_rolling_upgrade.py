@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Follows docs/upgrade.md from this build to a fictitious next version and back, while a client is
+"""Follows docs/install.md from this build to a fictitious next version and back, while a client is
 served. The versions differ in a state field, a heartbeat section and a configuration key."""
 import time
 from pathlib import Path

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests the monitoring of paths to shared disks (docs/storage-paths.md).
+"""Tests the monitoring of paths to shared disks (docs/design/disk-paths.md).
 
 Loop devices simulate a multipath map and its two paths. Each node sees private files in place of
 their sysfs directories.

@@ -113,7 +113,7 @@ def test_database_is_restored_from_a_snapshot_and_leaves_the_cluster(c):
     assert 'thin pool vg0/holdfast-pool will be created' in output, output
     c.run('n3', 'holdfast group move mariadb n1 --wait')
     assert insert(2) == '1,2\n'
-    with Guide(c, 'snapshots.md') as guide:
+    with Guide(c, 'volumes.md') as guide:
         with c.drbd.instant_snapshots():
             guide.through('Take snapshots')
         assert insert(3) == '1,2,3\n'
@@ -123,7 +123,7 @@ def test_database_is_restored_from_a_snapshot_and_leaves_the_cluster(c):
     assert insert(4) == '1,2,4\n'
 
     c.run('n3', 'holdfast group move mariadb n1 --wait')
-    with Guide(c, 'uninstall.md') as guide:
+    with Guide(c, 'install.md', 'Uninstall') as guide:
         guide.through('Hand the services back to systemd')
         assert c.run('n1', ROWS) == '1,2,4\n'
         c.run('n1', 'mariadb -e "INSERT INTO shop.t VALUES (5)"')

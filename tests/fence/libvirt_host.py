@@ -105,7 +105,7 @@ class LibvirtHost:
         return int(subprocess.check_output(['pgrep', '-oP', self.init_pid(), '-x', 'libvirtd']))
 
     def start_ssh_server(self, root, address):
-        """Lets the account `fence` use libvirt, as docs/hypervisors.md describes. The server's
+        """Lets the account `fence` use libvirt, as docs/fencing.md describes. The server's
         programs come from the file tree `root`. Returns the private key and a known_hosts line."""
         script = ['sh', '-ec', START_SSH, 'sh', self.dir, root, address]
         subprocess.run(['nsenter', '-a', '-t', self.init_pid(), *script], check=True)

@@ -325,7 +325,7 @@ class Workload:
 
     def retire(self, lun):
         """Removes a LUN once the owner has released it. Until then the owner keeps its multipath
-        map open (docs/san.md).
+        map open (docs/shared-disk.md).
         """
         # If any keys are registered, this command prints "N registered reservation keys follow".
         keys = f'mpathpersist --in -k /dev/mapper/lun{lun}'

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Stock MariaDB on two machines in manual mode, on real DRBD (docs/manual-mode.md). The last tests
+"""Stock MariaDB on two machines in manual mode, on real DRBD (docs/two-nodes.md). The last tests
 add a witness, and so run on the README's cluster (field cases last-1 to last-3, and last-5).
 """
 import contextlib

@@ -76,7 +76,7 @@ def suite_of(i):
 
 
 def add_repository(i, name):
-    """Adds the repository in the web server's directory `name`, as docs/packages.md describes."""
+    """Adds the repository in the web server's directory `name`, as docs/install.md describes."""
     url, keyring = f'http://{SERVER}:{PORT}/{name}', f'/usr/share/keyrings/holdfast-{name}.gpg'
     guest(
         i,

@@ -194,7 +194,7 @@ def test_upgrade(clients):
 
 
 def test_rollback(clients):
-    """As docs/upgrade.md describes, each node gives up its groups first."""
+    """As docs/install.md describes, each node gives up its groups first."""
     move_groups(clients, 1)
     change_version(clients, 2, 'previous')
     move_and_fail(clients, 2)

@@ -93,13 +93,13 @@ def read_boot_id(i):
 def take_snapshot():
     """Emulated LVM rarely meets the limit of 2 s. The refusal must then leave nothing behind."""
     try:
-        run_section(3, 'snapshots.md', 'Take snapshots')
+        run_section(3, 'volumes.md', 'Take snapshots')
     except Failure as failure:
         assert 'first stop the group' in str(failure)
         wait('the removal', lambda: not any('before-upgrade' in guest(i, 'lvs') for i in HOSTS))
         insert(1)
         guest(3, 'holdfast group stop mariadb --wait')
-        run_section(3, 'snapshots.md', 'Take snapshots')
+        run_section(3, 'volumes.md', 'Take snapshots')
         guest(3, 'holdfast group start mariadb --wait')
 
 
@@ -107,7 +107,7 @@ def test_snapshot_restores_the_database():
     insert(1)
     take_snapshot()
     insert(2)
-    run_section(3, 'snapshots.md', 'Restore a snapshot')
+    run_section(3, 'volumes.md', 'Restore a snapshot')
     assert rows() == '1'
     wait('both replicas', is_healthy)
     guest(3, f'holdfast group move mariadb vm{3 - owner()} --wait')
@@ -139,7 +139,7 @@ def test_uninstall_leaves_a_plain_server_with_every_row():
     if owner() != 1:
         guest(3, 'holdfast group move mariadb vm1 --wait')
     insert(4)
-    run_section(1, 'uninstall.md', 'Hand the services back to systemd')
+    run_section(1, 'install.md', 'Hand the services back to systemd')
     insert(5)
     guest(1, 'holdfast cluster stop --yes')
     for i in HOSTS:

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The SAN lab: two nodes and an iSCSI array with two portals, set up as docs/san.md describes.
+"""The SAN lab: two nodes and an iSCSI array with two portals, as in docs/shared-disk.md.
 
 Import this module before vm_service: it selects the image and the network namespace.
 """

@@ -181,7 +181,7 @@ class Cluster(Installation):
         self.boot(self.owner)
 
     def upgrade_debian(self):
-        """Follows the steps of docs/upgrade.md."""
+        """Follows the steps of docs/install.md."""
         i = self.standby
         guest(i, f'holdfast node standby vm{i}')
         vm_debian.run_apt(i, NEXT_RELEASE, 'full-upgrade', [package(release=NEXT_RELEASE)])
@@ -198,7 +198,7 @@ class Cluster(Installation):
         self.wait_for_new_tables(i)
 
     def uninstall(self):
-        """Follows docs/uninstall.md."""
+        """Follows docs/install.md."""
         guest(self.owner, 'holdfast service remove mariadb --keep-running --yes')
         guest(self.owner, 'holdfast cluster stop --yes')
         self.is_clustered = False

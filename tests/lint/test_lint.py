@@ -313,7 +313,7 @@ def test_unsupported_cleanup_is_refused():
     [
         ('README.md', 'A service never runs\non two nodes at once.\n', 'is stronger than'),
         ('README.md', '- The kernel stops its floating IPs.\n- XDP\n', 'lacks its limit'),
-        ('docs/packages.md', '| RHEL 9 | `make rpm` |\n', 'lacks its limit'),
+        ('docs/install.md', '| RHEL 9 | `make rpm` |\n', 'lacks its limit'),
         ('docs/man/a.5', '.EX\ng = { accept_split_brain_risk = true; };\n.EE\n', 'an example sets'),
         ('packaging/a.yml', 'accept_split_brain_risk: true\n', 'an example sets'),
     ],

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Checks that the manual is complete, that the commands it mentions exist, and that its search
 finds the common terms."""
+import ast
 import functools
 import json
 import re
@@ -15,36 +16,52 @@ DOCS = Path(TOP, 'docs')
 PAGES = sorted(DOCS.glob('*.md'))
 # A search for each term must list the given page among the first three results.
 SEARCHES = {
-    'floating-ips': ['VIP', 'virtual IP', 'IPv6', 'AWS'],
+    'floating-ips': ['VIP', 'virtual IP', 'IPv6', 'AWS', 'haproxy', 'nginx', 'reverse proxy'],
     'bgp': ['BGP', 'BIRD', 'FRR'],
-    'load-balancer': ['haproxy', 'nginx', 'reverse proxy'],
-    'container': ['podman', 'docker'],
-    'service': ['watchdog', 'cron', 'init script'],
+    'service': ['watchdog', 'cron', 'init script', 'podman', 'docker'],
     'shared-disk': ['SBD', 'shared disk'],
     'nfs': ['NFS'],
     'firewall': ['conntrackd', 'NAT'],
-    'fencing': ['STONITH', 'iDRAC', 'iLO', 'IPMI', 'PDU', 'Proxmox', 'VMware'],
-    'placement': ['failback', 'nopreempt', 'colocation', 'anti-affinity', 'preferred node'],
-    'health-checks': ['health check', 'track_script', 'notify_master'],
-    'second-link': ['redundant ring', 'second link'],
-    'ups': ['UPS', 'NUT'],
-    'tasks': ['restart service', 'manual failover', 'switchover', 'cleanup', 'logs'],
-    'maintenance': ['drain', 'maintenance mode', 'reboot', 'kernel update'],
-    'nodes': ['add node', 'replace node', 'hostname'],
-    'network-changes': ['ports', 'change IP address'],
+    'fencing': ['STONITH', 'iDRAC', 'iLO', 'IPMI', 'PDU', 'Proxmox', 'VMware', 'UPS', 'NUT'],
+    'tasks': [
+        'restart service', 'manual failover', 'switchover', 'cleanup', 'logs', 'failback',
+        'nopreempt', 'colocation', 'anti-affinity', 'preferred node', 'health check',
+        'track_script', 'notify_master',
+    ],
+    'maintenance': [
+        'drain', 'maintenance mode', 'reboot', 'kernel update', 'add node', 'replace node',
+        'hostname', 'change IP address', 'redundant ring', 'second link',
+    ],
     'monitoring': ['Nagios', 'Prometheus', 'email', 'syslog'],
-    'access': ['rotate key', 'read-only user', 'TLS certificate'],
-    'upgrade': ['upgrade', 'rollback', 'downgrade'],
-    'packages': ['SELinux', 'AppArmor'],
-    'uninstall': ['uninstall'],
+    'web-ui': ['rotate key', 'read-only user', 'TLS certificate'],
+    'install': ['upgrade', 'rollback', 'downgrade', 'SELinux', 'AppArmor', 'uninstall', 'ports'],
     'troubleshooting': ['force quorum', 'flapping', 'duplicate IP'],
 }
 
 
 def test_index_lists_every_page():
-    index = (DOCS / 'README.md').read_text()
+    index = (DOCS / 'README.md').read_text() + (DOCS / 'reference.md').read_text()
     pages = {str(page.relative_to(DOCS)) for page in [*PAGES, *DOCS.glob('man/*.[1-8]')]}
-    assert {page for page in pages if f']({page})' not in index} == {'README.md'}
+    unlisted = {page for page in pages if f']({page})' not in index}
+    assert unlisted == {'README.md', 'ARCHITECTURE.md', 'releasing.md'}
+    assert 'design/' not in index
+
+
+def test_installed_manual_has_no_dead_link(tmp_path):
+    sh(f'{TOP}/packaging/install-manual', str(tmp_path))
+    links = {
+        (page.name, target)
+        for page in tmp_path.glob('*.md')
+        for target in re.findall(r'\]\(([^)#:]+)[)#]', page.read_text())
+    }
+    assert ('install.md', 'CHANGELOG.md') in links
+    assert {link for link in links if not (tmp_path / link[1]).is_file()} == set()
+
+
+def test_manual_pages_name_existing_guides():
+    for page in DOCS.glob('man/*.[1-8]'):
+        for name in re.findall(r'[\w-]+\.md\b', page.read_text().replace('\\-', '-')):
+            assert (DOCS / name.removeprefix('fI')).exists() or Path(TOP, name).exists(), page.name
 
 
 def test_application_page_is_current():
@@ -52,12 +69,24 @@ def test_application_page_is_current():
     assert (DOCS / 'applications.md').read_text() == page, 'run `make application-page`'
 
 
-def test_marked_guides_are_run():
-    tests = ''.join(path.read_text() for path in Path(TOP, 'tests/e2e').glob('test_*.py'))
+def blocks_of_guide_tests():
+    """Yields the page and the line of each block that a test passes to a `Guide`."""
+    for path in Path(TOP, 'tests/e2e').glob('test_*.py'):
+        for call in ast.walk(ast.parse(path.read_text())):
+            if isinstance(call, ast.Call) and getattr(call.func, 'id', None) == 'Guide':
+                page, *part = map(ast.literal_eval, call.args[1:])
+                keywords = {item.arg: ast.literal_eval(item.value) for item in call.keywords}
+                yield from ((page, block.line) for block in read_blocks(page, *part, **keywords))
+
+
+def test_marked_blocks_are_run():
+    tested = set(blocks_of_guide_tests())
     for page in PAGES:
         blocks = list(read_blocks(page.name))
-        if any(block.action not in ('none', 'skip') for block in blocks):
-            assert f"'{page.name}'" in tests, f'no test runs {page.name}'
+        marked = [block.line for block in blocks if block.action not in ('none', 'skip')]
+        if marked and page.name != 'bgp.md':  # routed_cluster.py unpacks all its blocks
+            untested = [line for line in marked if (page.name, line) not in tested]
+            assert not untested, f'no test runs these blocks of {page.name}'
             unmarked = [b.line for b in blocks if b.action == 'none' and b.language == 'sh']
             assert not unmarked, f'{page.name} has commands without a test directive'
 

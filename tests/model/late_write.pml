@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Spin model of late writes to a reserved disk (docs/design/disk.md, rules E3, E6 to E8 and E13;
- * docs/disk-stop.md).
+ * docs/design/disk-paths.md).
  *
  * A node's writes wait in a queue, for any length of time, until a path works. The target accepts a
  * write if it has no reservation or the writer is registered. The model checks that the target

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Stops that hang or fail (docs/disk-stop.md). r0 is the disk, and r1 the service that uses it.
+# Stops that hang or fail (docs/design/disk-paths.md). r0 is the disk, and r1 its service.
 use monitors
 include tests/stories/incomplete_stop.h
 

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # pytest, all cases: compute
-# The owner of a group loses all paths to its disk (docs/storage-paths.md, rules E21 to E23).
+# The owner of a group loses all paths to its disk (docs/design/disk-paths.md, rules E21 to E23).
 use groups
 
 define the owner $n loses its disk: $n gets STORAGE group=g0 access=STORAGE_LOST silent_us=0

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Tests multipath queueing during a stop (docs/disk-stop.md, rules E14 and E15), with a simulated
- * kernel and multipathd.
+ * Tests multipath queueing during a stop (docs/design/disk-paths.md, rules E14 and E15), with a
+ * simulated kernel and multipathd.
  */
 #include "disk/scsi/queueing.h"
 #include "include/ipc/disk.h"

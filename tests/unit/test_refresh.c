@@ -2,7 +2,7 @@
 /* pytest, all cases: root */
 /*
  * Tests which storage state a start refreshes, and how reservations follow changes to a volume
- * group (docs/storage-changes.md). Each test has its own /sys, /dev and /etc, with the fake tools
+ * group (docs/design/disk-paths.md). Each test has its own /sys, /dev and /etc, with the fake tools
  * of fake_storage.sh. The logical volume vg/data is a loop device, so that it can really be
  * mounted.
  */

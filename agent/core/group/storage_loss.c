@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Handles a group whose owner has lost all paths to one of the group's disks
- * (docs/storage-paths.md, E21 to E23). The group pauses: none of its resources is started or
+ * (docs/design/disk-paths.md, E21 to E23). The group pauses: none of its resources is started or
  * restarted on this node. If another node has a path to the disk, the owner hands the group over by
  * reporting it as failed. The usual failover rules (G3) then keep the group from running twice.
  */

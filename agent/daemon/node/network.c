@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Decides when to announce floating IPs again. This module also reports problems with the local
- * network interfaces, as events that all nodes receive (docs/networks.md).
+ * network interfaces, as events that all nodes receive (docs/floating-ips.md).
  */
 #include "agent/daemon/node/network.h"
 

@@ -4,7 +4,7 @@
 
 /*
  * Decides when to announce floating IPs again. This module also reports problems with the local
- * network interfaces, as events that all nodes receive (docs/networks.md).
+ * network interfaces, as events that all nodes receive (docs/floating-ips.md).
  */
 
 #include "agent/daemon/node/bpf.h"

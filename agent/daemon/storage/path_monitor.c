@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Monitors the paths from this node to its shared disks (docs/storage-paths.md). */
+/* Monitors the paths from this node to its shared disks (docs/design/disk-paths.md). */
 #include "agent/daemon/storage/path_monitor.h"
 
 #include "include/resource.h"

@@ -3,7 +3,7 @@
 #define HF_AGENT_DAEMON_STORAGE_PATH_MONITOR_H
 
 /*
- * Monitors the paths from this node to its shared disks (docs/storage-paths.md). `holdfast-disk
+ * Monitors the paths from this node to its shared disks (docs/design/disk-paths.md). `holdfast-disk
  * paths` checks the paths. From its reports, this module derives unmet prerequisites and input for
  * the core. It also publishes the path counts to all nodes as events. Nothing here blocks.
  */

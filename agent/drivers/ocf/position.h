@@ -4,7 +4,7 @@
 
 /*
  * The replication position of one instance, as printed by a replication check (G82). The format is
- * described in docs/promotable-clones.md. This module does no I/O.
+ * described in holdfast-ocf(8). This module does no I/O.
  */
 
 #include <stdbool.h>
