@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <pthread.h>
+#include <gnutls/gnutls.h>
 #include <string.h>
 
 /* ---- The gateway lock ---- */
@@ -64,13 +65,27 @@ static size_t unescape_url(void *, struct MHD_Connection *, char *text)
 	return strstr(text, "%00") ? strlen(text) : MHD_http_unescape(text);
 }
 
+#define NO_OLD_VERSIONS "-VERS-SSL3.0:-VERS-TLS1.0:-VERS-TLS1.1"
+
+/* Follows the system's cryptographic policy, where there is one, but never goes below TLS 1.2. */
+static const char *choose_tls_priorities(void)
+{
+	static const char system[] = "@SYSTEM:" NO_OLD_VERSIONS;
+	gnutls_priority_t priorities;
+
+	if (gnutls_priority_init(&priorities, system, NULL) < 0)
+		return "NORMAL:" NO_OLD_VERSIONS;
+	gnutls_priority_deinit(priorities);
+	return system;
+}
+
 static struct MHD_Daemon *start_mhd_daemon(struct gateway *g, const struct gateway_params *start,
 					   const struct http_calls *calls, enum scheme scheme)
 {
 	const struct MHD_OptionItem tls[] = {
 		{MHD_OPTION_HTTPS_MEM_CERT, 0, (void *)start->certificate},
 		{MHD_OPTION_HTTPS_MEM_KEY, 0, (void *)start->key},
-		{MHD_OPTION_HTTPS_PRIORITIES, 0, "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2"},
+		{MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)choose_tls_priorities()},
 		{MHD_OPTION_END, 0, NULL},
 	};
 	const struct MHD_OptionItem none[] = {{MHD_OPTION_END, 0, NULL}};
