@@ -22,6 +22,7 @@
 #define LEGACY_MAJOR	10
 #define LEGACY_MINOR	130
 #define WATCHDOG0_SYSFS "/sys/class/watchdog/watchdog0"
+#define IPMI_NOWAYOUT	"/sys/module/ipmi_watchdog/parameters/nowayout"
 
 static int open_device(const char *path, int flags)
 {
@@ -60,6 +61,28 @@ const struct watchdog_io watchdog_io_kernel = {.open = open_device,
 					       .close = close,
 					       .attribute = open_sysfs_attribute};
 
+static unsigned int read_pretimeout(const struct watchdog *w)
+{
+	int have = 0;
+
+	if (w->io->ioctl(w->fd, WDIOC_GETPRETIMEOUT, &have) < 0 || have < 0)
+		return 0;
+	return (unsigned int)have < w->timeout_s ? (unsigned int)have : 0;
+}
+
+/*
+ * A pretimeout usually ends in a panic, and some drivers enable one with every long timeout. Old
+ * drivers have one without WDIOF_PRETIMEOUT. Clearing it may feed the device (W8).
+ */
+static void clear_pretimeout(struct watchdog *w)
+{
+	int none = 0;
+
+	if (read_pretimeout(w))
+		(void)w->io->ioctl(w->fd, WDIOC_SETPRETIMEOUT, &none);
+	w->pretimeout_s = read_pretimeout(w);
+}
+
 static int set_device_timeout(struct watchdog *w, unsigned int timeout_s)
 {
 	int want = (int)timeout_s, have = 0;
@@ -72,6 +95,7 @@ static int set_device_timeout(struct watchdog *w, unsigned int timeout_s)
 		return -ERANGE;
 	w->requested_s = timeout_s;
 	w->timeout_s = (unsigned int)have;
+	clear_pretimeout(w);
 	return 0;
 }
 
@@ -98,6 +122,13 @@ static int read_device_info(struct watchdog *w)
 	w->nowayout = read_sysfs_flag(w, "nowayout");
 	(void)snprintf(w->identity, sizeof w->identity, "%.*s", (int)sizeof info.identity,
 		       (const char *)info.identity);
+	/* The IPMI driver predates the kernel's watchdog core, and reports neither property. */
+	if (strcmp(w->identity, "IPMI") == 0) {
+		char flag[8];
+
+		w->has_magic_close = true;
+		w->nowayout = file_read_line(IPMI_NOWAYOUT, flag, sizeof flag) && *flag == 'Y';
+	}
 	return 0;
 }
 
@@ -121,15 +152,17 @@ static int configure_device(struct watchdog *w, const char *path, struct watchdo
 	w->requested_s = w->timeout_s = read_current_timeout(w);
 	if (w->timeout_s != times.timeout_s)
 		r = set_device_timeout(w, times.timeout_s);
+	else
+		clear_pretimeout(w);
 	if (r < 0) {
 		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE, "%.40s rejects a timeout of %u s: %s",
 			       path, times.timeout_s, strerror(-r));
 		return r;
 	}
-	if (w->timeout_s < times.min_s)
+	if (w->timeout_s - w->pretimeout_s < times.min_s)
 		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE,
 			       "%.30s has a maximum timeout of %u s; %u s is needed", path,
-			       w->timeout_s, times.min_s);
+			       w->timeout_s - w->pretimeout_s, times.min_s);
 	else if (times.max_s && w->timeout_s > times.max_s)
 		(void)snprintf(error, WATCHDOG_ERRMSG_SIZE,
 			       "%.26s: minimum timeout %u s exceeds the safe limit of %u s", path,
@@ -181,7 +214,10 @@ int watchdog_adopt(const struct watchdog_io *io, int fd, struct watchdog *ret)
 
 	if (r < 0)
 		return r;
-	w.requested_s = w.timeout_s = read_current_timeout(&w);
+	w.timeout_s = read_current_timeout(&w);
+	w.pretimeout_s = read_pretimeout(&w);
+	/* The next watchdog_set_timeout() clears a pretimeout. */
+	w.requested_s = w.pretimeout_s ? 0 : w.timeout_s;
 	*ret = w;
 	return 0;
 }

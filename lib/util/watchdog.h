@@ -30,9 +30,11 @@ struct watchdog {
 	int fd;
 	unsigned int requested_s; /* The timeout that we asked for. */
 	unsigned int timeout_s; /* The effective timeout; a device may accept only a shorter one. */
-	uint32_t options;	/* The driver's capabilities, as WDIOF_* flags. */
-	bool has_magic_close;	/* The driver supports the magic close character. */
-	bool nowayout; /* The driver ignores magic close, so the device cannot be stopped. */
+	/* The device raises an interrupt this long before its timeout, and insists on that. */
+	unsigned int pretimeout_s;
+	uint32_t options;     /* The driver's capabilities, as WDIOF_* flags. */
+	bool has_magic_close; /* The driver supports the magic close character. */
+	bool nowayout;	      /* The driver ignores magic close, so the device cannot be stopped. */
 	char identity[WATCHDOG_IDENTITY_SIZE];
 };
 

@@ -372,3 +372,25 @@ def test_watchdog_inherited(use_cluster):
         f'{c.devices["n2"].lines()}',
     )
     c.wait('the event', lambda: c.status('n2') and c.events('n2', 'watchdog-closed'))
+
+
+@pytest.mark.slow
+def test_device_that_waits_for_its_bmc_does_not_stall_the_daemon(use_cluster):
+    """One keepalive takes longer than a lease. The device has a pretimeout too."""
+    c = use_cluster(WatchdogCluster(options=['ipmi', 'pretimeout=5'], seconds=6))
+    c.start_and_wait_fed(feeds=1)
+    check(c.device.all('pretimeout'), f'{c.device.lines()}')
+    check(c.device.all('feed')[0][0] - c.device.all('open')[0][0] < 1400000, 'late first keepalive')
+    check('cannot be disarmed' not in str(c.status('n1')), 'the magic close was not recognized')
+    count = len(c.device.all('feed'))
+    c.device.process.send_signal(signal.SIGSTOP)
+    try:
+        end = time.monotonic() + 3.5
+        while time.monotonic() < end:
+            check(c.status('n1') and c.running('svc') == ['n1'], 'the daemon has stalled')
+            time.sleep(0.1)
+    finally:
+        c.device.process.send_signal(signal.SIGCONT)
+    c.wait('feeding', lambda: len(c.device.all('feed')) >= count + 2)
+    check(c.running('svc') == ['n1'] and not c.events('n1', 'watchdog-expiring'), 'lease lost')
+    check(not c.device.all('reset') and len(c.device.all('timeout')) == 1, f'{c.device.lines()}')

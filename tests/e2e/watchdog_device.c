@@ -6,8 +6,11 @@
  * expires, the program logs `reset` and the timer stops.
  *
  * Usage: watchdog_device DIRECTORY [nowayout] [step=SECONDS] [most=SECONDS]
- *                        [countdown=SECONDS]
+ *                        [countdown=SECONDS] [pretimeout=SECONDS] [ipmi]
  *
+ * With `pretimeout`, each longer timeout enables a pretimeout, which ends the machine early. With
+ * `ipmi`, it is like the IPMI driver: the magic close is not reported, and the timer starts only
+ * with the first keepalive.
  * With `countdown`, WDIOC_GETTIMELEFT always returns that number.
  *
  * The program mounts itself on DIRECTORY and prints one line per event: CLOCK_MONOTONIC in
@@ -34,8 +37,9 @@
 #define REQUEST_MAX    (256 * 1024)
 
 static int fuse = -1;
-static bool nowayout, opened, armed, magic_close;
+static bool nowayout, opened, armed, magic_close, like_ipmi;
 static int step_s = 1, max_timeout_s = 65535, timeout_s = 60, countdown_s;
+static int automatic_pretimeout_s, pretimeout_s;
 static uint64_t fed_us;
 
 static uint64_t now_us(void)
@@ -96,7 +100,8 @@ static void handle_open(const struct fuse_in_header *in)
 	log_event("open", in->pid);
 	if (!armed)
 		fed_us = now_us();
-	opened = armed = true;
+	opened = true;
+	armed |= !like_ipmi;
 	magic_close = false;
 	send_fuse_reply(in->unique, 0, &out, sizeof out);
 }
@@ -145,14 +150,24 @@ static void handle_ioctl(const struct fuse_in_header *in, const struct fuse_ioct
 	switch (c->cmd) {
 	case WDIOC_GETSUPPORT:
 		a.u.info.options = WDIOF_MAGICCLOSE | WDIOF_SETTIMEOUT | WDIOF_KEEPALIVEPING;
-		strcpy((char *)a.u.info.identity, "stand-in");
+		strcpy((char *)a.u.info.identity, like_ipmi ? "IPMI" : "stand-in");
+		if (like_ipmi)
+			a.u.info.options = 0;
 		n = sizeof a.out + sizeof a.u.info;
 		break;
 	case WDIOC_SETTIMEOUT:
 		timeout_s = value > max_timeout_s ? max_timeout_s
 						  : (value + step_s - 1) / step_s * step_s;
 		feed_watchdog("timeout", timeout_s);
+		pretimeout_s = timeout_s > automatic_pretimeout_s ? automatic_pretimeout_s : 0;
 		a.u.value = timeout_s;
+		break;
+	case WDIOC_SETPRETIMEOUT:
+		pretimeout_s = value;
+		log_event("pretimeout", value);
+		break;
+	case WDIOC_GETPRETIMEOUT:
+		a.u.value = pretimeout_s;
 		break;
 	case WDIOC_GETTIMEOUT:
 		a.u.value = timeout_s;
@@ -162,6 +177,7 @@ static void handle_ioctl(const struct fuse_in_header *in, const struct fuse_ioct
 		send_fuse_reply(in->unique, countdown_s ? 0 : EOPNOTSUPP, &a, n);
 		return;
 	case WDIOC_KEEPALIVE:
+		armed = true;
 		feed_watchdog("feed", 0);
 		break;
 	case WDIOC_SETOPTIONS: /* FUSE omits the argument; assume "disable" */
@@ -230,7 +246,7 @@ static void dispatch_fuse_request(const struct fuse_in_header *in, const char *b
 
 static int ms_until_expiry(void)
 {
-	uint64_t at = fed_us + (uint64_t)timeout_s * 1000000, now = now_us();
+	uint64_t at = fed_us + (uint64_t)(timeout_s - pretimeout_s) * 1000000, now = now_us();
 
 	return !armed ? -1 : now >= at ? 0 : (int)((at - now) / 1000 + 1);
 }
@@ -265,6 +281,9 @@ int main(int argc, char **argv)
 
 	for (int i = 2; i < argc; i++) {
 		nowayout |= strcmp(argv[i], "nowayout") == 0;
+		like_ipmi |= strcmp(argv[i], "ipmi") == 0;
+		if (strncmp(argv[i], "pretimeout=", 11) == 0)
+			automatic_pretimeout_s = atoi(argv[i] + 11);
 		if (strncmp(argv[i], "step=", 5) == 0)
 			step_s = atoi(argv[i] + 5);
 		if (strncmp(argv[i], "most=", 5) == 0)

@@ -28,6 +28,9 @@
 struct device {
 	/* Configured behaviour. */
 	bool nowayout, pretimeout, has_governor;
+	/* As with hpwdt, setting any longer timeout enables a pretimeout of this length. */
+	int automatic_pretimeout_s;
+	bool fixed_pretimeout;
 	int min_timeout_s, max_timeout_s, step_s; /* supported timeouts; 0 for no restriction */
 	int open_error, set_error, feed_error;
 	uint64_t feed_takes_us; /* scheduling delay between reading the clock and feeding */
@@ -82,6 +85,8 @@ static int fake_set_timeout(int want_s)
 	while (device.step_s && want_s % device.step_s)
 		want_s++;
 	device.timeout_s = want_s;
+	if (device.automatic_pretimeout_s && want_s > device.automatic_pretimeout_s)
+		device.pretimeout_s = device.automatic_pretimeout_s;
 	device.set++;
 	device.fed_us = now.us; /* in the kernel, setting the timeout also feeds */
 	return 0;
@@ -114,7 +119,11 @@ static int fake_ioctl(int fd, unsigned long request, void *argument)
 	} else if (request == WDIOC_GETTIMELEFT) {
 		return fake_get_time_left(argument);
 	} else if (request == WDIOC_SETPRETIMEOUT) {
+		if (device.fixed_pretimeout)
+			return fail_with_errno(EOPNOTSUPP);
 		device.pretimeout_s = value;
+	} else if (request == WDIOC_GETPRETIMEOUT) {
+		memcpy(argument, &device.pretimeout_s, sizeof device.pretimeout_s);
 	} else if (request == WDIOC_KEEPALIVE) {
 		now = ha_time_add(now, device.feed_takes_us);
 		if (device.feed_error)
@@ -176,7 +185,8 @@ static const struct watchdog_io io = {.open = fake_open,
 static bool would_have_reset(void)
 {
 	return device.running &&
-	       now.us >= device.fed_us + (uint64_t)device.timeout_s * (uint64_t)SECOND;
+	       now.us + (uint64_t)device.pretimeout_s * (uint64_t)SECOND >=
+		       device.fed_us + (uint64_t)device.timeout_s * (uint64_t)SECOND;
 }
 
 static int setup(void **state)
@@ -197,13 +207,21 @@ static void open_watchdog(struct watchdog_policy *g, unsigned int timeout_s)
 	watchdog_policy_init(g, &w, &times, fake_clock);
 }
 
+static enum watchdog_change update_policy(struct watchdog_policy *g,
+					  const struct watchdog_input *input)
+{
+	enum watchdog_change change = watchdog_policy_decide(g, input);
+
+	return change == WATCHDOG_DUE ? watchdog_policy_operate(g, input) : change;
+}
+
 static enum watchdog_change run_policy(struct watchdog_policy *g, bool progress, bool quiet,
 				       uint64_t lease_until_us)
 {
 	const struct watchdog_input input = {
 		.progress = progress, .all_offline = quiet, .lease_until = {lease_until_us}};
 
-	return watchdog_policy_update(g, &input);
+	return update_policy(g, &input);
 }
 
 static void advance_clock(uint64_t us)
@@ -249,6 +267,32 @@ TEST(broken_countdown_is_detected, setup)
 	assert_int_equal(run_policy_at_deadline(&g), WATCHDOG_RECOVERED);
 	device.stuck = true;
 	expect_failure_at_third_feeding(&g);
+}
+
+TEST(pretimeout_is_cleared_or_allowed_for, setup)
+{
+	for (unsigned int fixed = 0; fixed < 2; fixed++) {
+		struct watchdog_policy g;
+
+		device = (struct device){.automatic_pretimeout_s = 9, .fixed_pretimeout = fixed};
+		open_watchdog(&g, 10);
+		assert_int_equal(device.pretimeout_s, fixed ? 9 : 0);
+		now = watchdog_policy_deadline(&g);
+		assert_false(would_have_reset());
+	}
+}
+
+TEST(inherited_pretimeout_is_cleared_with_the_first_feeding, setup)
+{
+	struct watchdog_policy g;
+	struct watchdog w;
+
+	device = (struct device){.running = true, .timeout_s = 10, .pretimeout_s = 9};
+	assert_int_equal(watchdog_adopt(&io, FD, &w), 0);
+	watchdog_policy_init(&g, &w, &(struct watchdog_times){.timeout_s = 10}, fake_clock);
+	assert_int_equal(device.pretimeout_s, 9);
+	assert_int_equal(run_policy(&g, true, true, 0), WATCHDOG_UNCHANGED);
+	assert_int_equal(device.pretimeout_s, 0);
 }
 
 /*
@@ -350,13 +394,13 @@ TEST(expiry_is_reported_only_when_decided, setup)
 
 	open_watchdog(&g, 8);
 	advance_clock(3 * SECOND);
-	assert_int_equal(watchdog_policy_update(&g, &waiting), WATCHDOG_UNCHANGED);
-	assert_int_equal(watchdog_policy_update(&g, &waiting), WATCHDOG_UNCHANGED);
+	assert_int_equal(update_policy(&g, &waiting), WATCHDOG_UNCHANGED);
+	assert_int_equal(update_policy(&g, &waiting), WATCHDOG_UNCHANGED);
 	assert_int_equal(device.fed, 0);
 	assert_int_equal(run_policy(&g, true, true, 0), WATCHDOG_UNCHANGED);
 	assert_int_equal(device.fed, 1);
 
-	assert_int_equal(watchdog_policy_update(&g, &waiting), WATCHDOG_UNCHANGED);
+	assert_int_equal(update_policy(&g, &waiting), WATCHDOG_UNCHANGED);
 	assert_int_equal(run_policy(&g, true, false, 0), WATCHDOG_EXPIRING);
 	assert_int_equal(run_policy(&g, true, false, 0), WATCHDOG_UNCHANGED);
 	assert_int_equal(run_policy(&g, true, true, 0), WATCHDOG_FED_AGAIN);
@@ -685,11 +729,17 @@ static void ignore_warning(struct daemon_context *, const char *, ...)
 {
 }
 
+static void ignore_iteration(struct daemon_context *)
+{
+}
+
 /* A group runs on this node, and needs the watchdog. */
 static int setup_module(void **state)
 {
-	static struct daemon_context host = {
-		.config = &config, .log_event = ignore_event, .warn = ignore_warning};
+	static struct daemon_context host = {.config = &config,
+					     .log_event = ignore_event,
+					     .run_iteration = ignore_iteration,
+					     .warn = ignore_warning};
 	static char path[] = "/dev/null";
 
 	config = (struct config){.n_groups = 1,
@@ -698,6 +748,7 @@ static int setup_module(void **state)
 				 .timing.lease_margin_us = 10 * SECOND};
 	self = (struct core_self_info){0};
 	module = (struct daemon_watchdog){.ctx = &host};
+	assert_true(sd_event_new(&host.event) >= 0);
 	return notify_new(&module.notify) ?: setup(state);
 }
 
@@ -705,6 +756,7 @@ static int teardown_module(void **)
 {
 	watchdog_shutdown(&module, false);
 	module.notify = notify_free(module.notify);
+	module.ctx->event = sd_event_unref(module.ctx->event);
 	return 0;
 }
 
@@ -723,19 +775,26 @@ TEST(timeout_must_fit_into_half_the_lease_margin, setup_module, teardown_module)
 	assert_int_equal(watchdog_start(&module), 0);
 }
 
+static void feed_and_wait(void)
+{
+	watchdog_feed_if_allowed(&module, true);
+	while (module.busy_since.us)
+		assert_true(sd_event_run(module.ctx->event, UINT64_MAX) >= 0);
+}
+
 TEST(daemon_feeds_only_while_the_core_has_a_lease, setup_module, teardown_module)
 {
 	assert_int_equal(watchdog_start(&module), 0);
 	self.lease_valid = true;
 	self.may_run_until = ha_time_add(now, 2 * SECOND);
 	advance_clock(SECOND);
-	watchdog_feed_if_allowed(&module, true);
+	feed_and_wait();
 	assert_int_equal(device.fed_us, now.us);
 	advance_clock(SECOND);
-	watchdog_feed_if_allowed(&module, true);
+	feed_and_wait();
 	self.lease_valid = false;
 	self.may_run_until = HA_TIME_NEVER;
-	watchdog_feed_if_allowed(&module, true);
+	feed_and_wait();
 	assert_int_equal(device.fed_us, now.us - SECOND);
 }
 

@@ -57,6 +57,8 @@ static int fake_ioctl(int fd, unsigned long request, void *argument)
 			device.timeout_s = device.max_timeout_s;
 	} else if (request == WDIOC_GETTIMEOUT) {
 		memcpy(argument, &device.timeout_s, sizeof device.timeout_s);
+	} else if (request == WDIOC_GETPRETIMEOUT) {
+		memset(argument, 0, sizeof(int));
 	} else if (request == WDIOC_KEEPALIVE) {
 		errno = device.feed_error;
 		if (device.feed_error)

@@ -2,7 +2,7 @@
 /* The daemon's watchdog (docs/design/fencing.md, W1 to W7). */
 #include "agent/daemon/fence/watchdog.h"
 
-#include "agent/daemon/fence/watchdog_policy.h"
+#include "agent/daemon/fence/watchdog_thread.h"
 
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
@@ -11,8 +11,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/epoll.h>
 #include <systemd/sd-daemon.h>
 #include <time.h>
 
@@ -107,6 +109,11 @@ static void log_watchdog_armed(struct daemon_watchdog *watchdog, bool taken_over
 		watchdog->ctx->warn(watchdog->ctx,
 				    "the watchdog is softdog, a software watchdog. It cannot "
 				    "reset this node if the kernel hangs");
+	if (w->pretimeout_s)
+		watchdog->ctx->warn(watchdog->ctx,
+				    "the watchdog has a fixed pretimeout, so it may stop this node "
+				    "after only %u s. Use a longer timeout, or one of at most %u s",
+				    w->timeout_s - w->pretimeout_s, w->pretimeout_s);
 	if (w->nowayout || !w->has_magic_close)
 		watchdog->ctx->warn(watchdog->ctx,
 				    "the watchdog cannot be disarmed: it resets this node when "
@@ -114,18 +121,37 @@ static void log_watchdog_armed(struct daemon_watchdog *watchdog, bool taken_over
 				    w->timeout_s);
 }
 
+static int on_thread_result(sd_event_source *source, int fd, uint32_t events, void *userdata);
+
+static int start_thread(struct daemon_watchdog *watchdog)
+{
+	int r = watchdog_thread_new(&watchdog->thread);
+
+	if (r >= 0)
+		r = sd_event_add_io(watchdog->ctx->event, &watchdog->source,
+				    watchdog_thread_get_fd(watchdog->thread), EPOLLIN,
+				    on_thread_result, watchdog);
+	if (r >= 0)
+		r = sd_event_source_set_priority(watchdog->source, AGENT_PRIORITY_TIMER);
+	return r;
+}
+
 static int arm_watchdog(struct daemon_watchdog *watchdog, const struct watchdog *device,
 			bool taken_over)
 {
 	const struct config *config = watchdog->ctx->config;
 	const struct watchdog_times times = get_configured_timeouts(config);
-	struct watchdog_policy *policy = calloc(1, sizeof *policy);
+	int r = start_thread(watchdog);
+	struct watchdog_policy *policy = r < 0 ? NULL : calloc(1, sizeof *policy);
 
 	if (!policy)
-		return -ENOMEM; /* the device is untouched and keeps counting down */
+		return r < 0 ? r : -ENOMEM; /* the device is untouched and keeps counting down */
 	watchdog_policy_init(policy, device, &times, clock_boottime);
-	if (taken_over) /* The device has been counting down since the previous daemon fed it. */
-		policy->next_at = policy->fed_at;
+	/*
+	 * The device may have been counting down since the previous daemon fed it, and the timer of
+	 * the IPMI driver starts only with the first feeding.
+	 */
+	policy->next_at = policy->fed_at;
 	policy->unwanted = !get_device(watchdog);
 	if (policy->unwanted)
 		policy->timeout_s = device->timeout_s;
@@ -238,15 +264,69 @@ static void log_watchdog_change(struct daemon_watchdog *watchdog, enum watchdog_
 				  "it was removed from the configuration");
 		break;
 	case WATCHDOG_UNCHANGED:
+	case WATCHDOG_DUE:
 	default:
 		break;
 	}
+}
+
+static void start_command(struct daemon_watchdog *watchdog, enum watchdog_command command)
+{
+	watchdog->busy_since = clock_boottime();
+	watchdog_thread_start(watchdog->thread, command, watchdog->policy);
+}
+
+static void start_final_command(struct daemon_watchdog *watchdog)
+{
+	watchdog->policy->final = true;
+	if (watchdog->busy_since.us)
+		return;
+	start_command(watchdog, watchdog->final_command);
+	watchdog->final_command = WATCHDOG_COMMAND_NONE;
+}
+
+static void collect_result(struct daemon_watchdog *watchdog)
+{
+	enum watchdog_change change;
+
+	if (!watchdog->busy_since.us ||
+	    !watchdog_thread_collect(watchdog->thread, watchdog->policy, &change))
+		return;
+	watchdog->busy_since = HA_TIME_ZERO;
+	if (change == WATCHDOG_UNCHANGED && *watchdog->error && !*watchdog->policy->error)
+		change = WATCHDOG_RECOVERED; /* from a stall */
+	log_watchdog_change(watchdog, change);
+	if (watchdog->final_command)
+		start_final_command(watchdog);
+}
+
+static int on_thread_result(sd_event_source *, int, uint32_t, void *userdata)
+{
+	struct daemon_watchdog *watchdog = userdata;
+
+	collect_result(watchdog);
+	watchdog->ctx->run_iteration(watchdog->ctx);
+	return 0;
+}
+
+/* A node that outlives an unanswered feeding by the whole timeout is not protected (W6). */
+static void report_stall(struct daemon_watchdog *watchdog)
+{
+	unsigned int timeout_s = watchdog->policy->device.timeout_s;
+
+	if (*watchdog->error ||
+	    ha_time_since(clock_boottime(), watchdog->busy_since) <= timeout_s * USEC_PER_SEC)
+		return;
+	(void)snprintf(watchdog->error, sizeof watchdog->error,
+		       "the device has not answered for more than %u s", timeout_s);
+	log_err("watchdog failure: %s", watchdog->error);
 }
 
 void watchdog_feed_if_allowed(struct daemon_watchdog *watchdog, bool progress)
 {
 	struct core_self_info self;
 	struct watchdog_input input = {.progress = progress};
+	enum watchdog_change change;
 
 	if (!watchdog->policy)
 		return;
@@ -254,7 +334,16 @@ void watchdog_feed_if_allowed(struct daemon_watchdog *watchdog, bool progress)
 	input.all_offline = self.offline_or_contained;
 	input.undecided = self.awaits_reservation;
 	input.lease_until = self.lease_valid ? self.may_run_until : HA_TIME_ZERO;
-	log_watchdog_change(watchdog, watchdog_policy_update(watchdog->policy, &input));
+	watchdog_thread_set_input(watchdog->thread, &input);
+	if (watchdog->busy_since.us) {
+		report_stall(watchdog);
+		return;
+	}
+	change = watchdog_policy_decide(watchdog->policy, &input);
+	if (change == WATCHDOG_DUE)
+		start_command(watchdog, WATCHDOG_COMMAND_OPERATE);
+	else
+		log_watchdog_change(watchdog, change);
 }
 
 bool watchdog_is_open(const struct daemon_watchdog *watchdog)
@@ -264,7 +353,9 @@ bool watchdog_is_open(const struct daemon_watchdog *watchdog)
 
 ha_time watchdog_deadline(const struct daemon_watchdog *watchdog)
 {
-	return watchdog->policy ? watchdog_policy_deadline(watchdog->policy) : HA_TIME_NEVER;
+	if (!watchdog->policy || watchdog->busy_since.us)
+		return HA_TIME_NEVER;
+	return watchdog_policy_deadline(watchdog->policy);
 }
 
 void watchdog_get_status(const struct daemon_watchdog *watchdog, ha_time now,
@@ -282,29 +373,45 @@ void watchdog_get_status(const struct daemon_watchdog *watchdog, ha_time now,
 	ret->armed = true;
 	ret->expiring = policy->expiring || policy->final;
 	ret->nowayout = policy->device.nowayout || !policy->device.has_magic_close;
-	ret->error = policy->error;
 }
 
 bool watchdog_trigger_reset(struct daemon_watchdog *watchdog)
 {
 	if (!watchdog->policy || !watchdog->policy->armed)
 		return false;
-	watchdog_policy_force_reset(watchdog->policy);
+	watchdog->final_command = WATCHDOG_COMMAND_RESET;
+	start_final_command(watchdog);
 	return true;
 }
 
 void watchdog_trigger_panic(struct daemon_watchdog *watchdog)
 {
-	if (watchdog->policy && !watchdog_policy_force_panic(watchdog->policy))
-		log_debug("the watchdog does not support a pretimeout panic");
+	if (!watchdog_is_open(watchdog))
+		return;
+	watchdog->final_command = WATCHDOG_COMMAND_PANIC;
+	start_final_command(watchdog);
 }
 
 /* ---- shutdown ---- */
+
+/* A process cannot exit while its thread is in a driver, so this wait costs nothing. */
+static void stop_thread(struct daemon_watchdog *watchdog)
+{
+	while (watchdog->busy_since.us) {
+		struct pollfd result = {watchdog_thread_get_fd(watchdog->thread), POLLIN, 0};
+
+		(void)poll(&result, 1, -1);
+		collect_result(watchdog);
+	}
+	watchdog->source = sd_event_source_disable_unref(watchdog->source);
+	watchdog->thread = watchdog_thread_free(watchdog->thread);
+}
 
 void watchdog_shutdown(struct daemon_watchdog *watchdog, bool graceful)
 {
 	struct core_self_info self;
 
+	stop_thread(watchdog);
 	if (!watchdog->policy)
 		return;
 	core_get_self_info(watchdog->ctx->core, clock_boottime(), &self);
@@ -324,6 +431,7 @@ void watchdog_keep_across_exec(struct daemon_watchdog *watchdog)
 {
 	char number[16];
 
+	stop_thread(watchdog);
 	if (!watchdog->policy || !watchdog->policy->armed)
 		return;
 	(void)snprintf(number, sizeof number, "%d", watchdog->policy->device.fd);

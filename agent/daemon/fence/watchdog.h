@@ -19,6 +19,11 @@ struct daemon_watchdog {
 	/* lets the service manager keep the device open for the next daemon */
 	struct notify *notify;
 	struct watchdog_policy *policy; /* NULL: no device is open */
+	struct watchdog_thread *thread; /* operates the device while `policy` is set */
+	sd_event_source *source;	/* for the thread's results */
+	/* when the thread got its command, or zero; `policy` is from before that time */
+	ha_time busy_since;
+	uint8_t final_command; /* enum watchdog_command that waits for the thread (W5) */
 	/* why the watchdog may fail to reset this node in time; "": no problem */
 	char error[EVENT_TEXT_SIZE];
 };

@@ -27,8 +27,10 @@ static uint64_t device_timeout_us(const struct watchdog_policy *policy)
 
 static void record_feeding(struct watchdog_policy *policy, ha_time now)
 {
+	uint64_t pretimeout_us = policy->device.pretimeout_s * USEC_PER_SEC;
+
 	policy->fed_at = now;
-	policy->next_at = ha_time_add(now, device_timeout_us(policy) / 4);
+	policy->next_at = ha_time_add(now, (device_timeout_us(policy) - pretimeout_us) / 4);
 }
 
 void watchdog_policy_init(struct watchdog_policy *policy, const struct watchdog *device,
@@ -145,7 +147,7 @@ static enum watchdog_change record_feed_failure(struct watchdog_policy *policy, 
 }
 
 static enum watchdog_change feed_and_recheck_lease(struct watchdog_policy *policy,
-						   const struct watchdog_input *input)
+						   struct watchdog_input input)
 {
 	bool failed = policy->failure < 0;
 	uint64_t left_us;
@@ -155,8 +157,10 @@ static enum watchdog_change feed_and_recheck_lease(struct watchdog_policy *polic
 	check_device_countdown(policy);
 	r = feed_device(policy);
 	after = policy->clock();
+	if (input.refresh)
+		input.refresh(&input, input.userdata);
 	left_us = watchdog_policy_time_left_us(policy, after);
-	if (!input->all_offline && !ha_time_before(after, input->lease_until)) {
+	if (!input.all_offline && !ha_time_before(after, input.lease_until)) {
 		if (r >= 0)
 			undo_late_feeding(policy, left_us);
 		policy->expiring = true;
@@ -175,7 +179,7 @@ static enum watchdog_change feed_and_recheck_lease(struct watchdog_policy *polic
 	return failed ? WATCHDOG_RECOVERED : WATCHDOG_UNCHANGED;
 }
 
-enum watchdog_change watchdog_policy_update(struct watchdog_policy *policy,
+enum watchdog_change watchdog_policy_decide(struct watchdog_policy *policy,
 					    const struct watchdog_input *input)
 {
 	ha_time now = policy->clock();
@@ -196,6 +200,15 @@ enum watchdog_change watchdog_policy_update(struct watchdog_policy *policy,
 	 */
 	if (!input->progress)
 		return WATCHDOG_UNCHANGED;
+	if ((policy->unwanted && input->all_offline) || policy->expiring ||
+	    ha_time_reached(policy->next_at, now))
+		return WATCHDOG_DUE;
+	return WATCHDOG_UNCHANGED;
+}
+
+enum watchdog_change watchdog_policy_operate(struct watchdog_policy *policy,
+					     const struct watchdog_input *input)
+{
 	if (policy->unwanted && input->all_offline) {
 		watchdog_policy_disarm(policy);
 		return WATCHDOG_DISARMED;
@@ -205,13 +218,12 @@ enum watchdog_change watchdog_policy_update(struct watchdog_policy *policy,
 		enum watchdog_change change;
 
 		policy->expiring = policy->unreported = false;
-		change = feed_and_recheck_lease(policy, input);
+		change = feed_and_recheck_lease(policy, *input);
 		return unreported || change == WATCHDOG_FAILING || change == WATCHDOG_EXPIRING
 			       ? change
 			       : WATCHDOG_FED_AGAIN;
 	}
-	return ha_time_reached(policy->next_at, now) ? feed_and_recheck_lease(policy, input)
-						     : WATCHDOG_UNCHANGED;
+	return feed_and_recheck_lease(policy, *input);
 }
 
 ha_time watchdog_policy_deadline(const struct watchdog_policy *policy)

@@ -21,6 +21,9 @@ struct watchdog_input {
 	/* `all_offline` may be true in a moment, so an expiry is not reported yet (L43). */
 	bool undecided;
 	ha_time lease_until;
+	/* Updates this input, because the device may have made the caller wait. May be NULL. */
+	void (*refresh)(struct watchdog_input *input, void *userdata);
+	void *userdata;
 };
 
 /* A state change that the caller should log. */
@@ -31,6 +34,7 @@ enum watchdog_change {
 	WATCHDOG_FAILING,   /* feeding fails; see `error` */
 	WATCHDOG_RECOVERED, /* feeding works again */
 	WATCHDOG_DISARMED, /* an inherited watchdog was closed because it is no longer configured */
+	WATCHDOG_DUE,	   /* not for the log: see watchdog_policy_decide() */
 };
 
 struct watchdog_policy {
@@ -52,9 +56,13 @@ struct watchdog_policy {
 /* Initializes the policy for an open watchdog device, whose countdown starts now. */
 void watchdog_policy_init(struct watchdog_policy *policy, const struct watchdog *device,
 			  const struct watchdog_times *times, ha_time (*clock)(void));
-enum watchdog_change watchdog_policy_update(struct watchdog_policy *policy,
+/* Does no I/O. If it returns WATCHDOG_DUE, call watchdog_policy_operate() with the same input. */
+enum watchdog_change watchdog_policy_decide(struct watchdog_policy *policy,
 					    const struct watchdog_input *input);
-/* Returns the latest time for the next call of watchdog_policy_update(). */
+/* Feeds or disarms the device, and may block. */
+enum watchdog_change watchdog_policy_operate(struct watchdog_policy *policy,
+					     const struct watchdog_input *input);
+/* Returns the latest time for the next call of watchdog_policy_decide(). */
 ha_time watchdog_policy_deadline(const struct watchdog_policy *policy);
 /*
  * watchdog_policy_since_fed_us() returns the time since the watchdog was last fed, and
