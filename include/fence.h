@@ -43,6 +43,8 @@ _must_check_ int fence_op_from_string(const char *name);
  * response time of a device that is too slow.
  */
 #define FENCE_TEST_TIMEOUT_FACTOR 3
+/* The least time that a power-on gets. Some BMCs refuse it for a minute after a power-off (X40). */
+#define FENCE_POWER_ON_US (90 * USEC_PER_SEC)
 /* Returns how long the fence process may take for one fencing level, in microseconds. */
 uint64_t fence_op_timeout_us(const struct config *config, uint8_t target, uint8_t level,
 			     enum fence_op op);
@@ -70,9 +72,10 @@ bool fence_identity_is_known(const struct fence_identity *identity);
 /*
  * Returns whether a fence device that reports the identity `device` controls node `target`. With
  * FENCE_MATCH_NO, *ret_node is the node that the device controls instead, or NODE_NONE for a
- * machine outside the cluster. Does no I/O.
+ * machine outside the cluster. `exact` means that the device reports the very UUID that its machine
+ * sees, as a hypervisor does. Does no I/O.
  */
-enum fence_match fence_identity_match(const struct fence_identity *device,
+enum fence_match fence_identity_match(const struct fence_identity *device, bool exact,
 				      const struct fence_identity nodes[NODES_MAX], uint8_t target,
 				      uint8_t *ret_node);
 

@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 /* ---- secrets: loading them, and keeping them in protected memory ---- */
@@ -264,6 +265,11 @@ void fence_print_help(const struct fence_args *args, FILE *out)
 #define FAIL_US USEC_PER_SEC
 /* margin that is added to the timeouts to give the overall deadline */
 #define SPARE_US (2 * USEC_PER_SEC)
+/* the part of the overall deadline that is kept for explaining a failure */
+#define EXPLAIN_US (100 * USEC_PER_MSEC)
+/* how long a device that answers may take to switch, unless a parameter limits that */
+#define OFF_LIMIT_US (60 * USEC_PER_SEC)
+#define ON_LIMIT_US  (90 * USEC_PER_SEC)
 
 struct fence_agent_state {
 	const struct fence_driver *driver;
@@ -359,6 +365,12 @@ static void init_power_sequence(struct fence_agent_state *p)
 		.trace = fence_args_get_bool(a, "verbose") ? trace_to_stderr : NULL,
 		.userdata = p,
 	};
+	if (!fence_args_is_set(a, "power_timeout")) {
+		uint64_t deadline_us = fence_args_get_duration_us(a, "deadline");
+
+		p->sequence.timing.off_limit_us = deadline_us ? deadline_us : OFF_LIMIT_US;
+		p->sequence.timing.on_limit_us = deadline_us ? deadline_us : ON_LIMIT_US;
+	}
 	/* a minimum pause, so that polling is never a busy loop */
 	if (p->sequence.timing.poll_us < 10 * USEC_PER_MSEC)
 		p->sequence.timing.poll_us = 10 * USEC_PER_MSEC;
@@ -442,34 +454,50 @@ static int run_reset_or_diag_action(struct fence_agent_state *p, enum fence_powe
 	return FENCE_EXIT_OK;
 }
 
+static int print_power_state(enum fence_power power)
+{
+	(void)printf("Status: %s\n", power == FENCE_POWER_OFF ? "OFF" : "ON");
+	return power == FENCE_POWER_OFF ? FENCE_EXIT_STATUS_OFF : FENCE_EXIT_OK;
+}
+
+static ha_time get_query_deadline(const struct fence_agent_state *p)
+{
+	return ha_time_min(ha_time_add(clock_boottime(), p->sequence.timing.power_timeout_us),
+			   p->sequence.end);
+}
+
 static int run_status_action(struct fence_agent_state *p, enum fence_power_command,
 			     struct fence_error *error)
 {
 	enum fence_power power;
 	int r = fence_sequence_read_power(&p->sequence, &power, error);
 
-	if (r < 0)
-		return r;
-	(void)printf("Status: %s\n", power == FENCE_POWER_OFF ? "OFF" : "ON");
-	return power == FENCE_POWER_OFF ? FENCE_EXIT_STATUS_OFF : FENCE_EXIT_OK;
+	return r < 0 ? r : print_power_state(power);
+}
+
+static int run_check_action(struct fence_agent_state *p, enum fence_power_command,
+			    struct fence_error *error)
+{
+	enum fence_power power;
+	int r = p->driver->inspect(p->device, get_query_deadline(p), stdout, &power, error);
+
+	return r < 0 ? r : print_power_state(power);
 }
 
 static int run_monitor_action(struct fence_agent_state *p, enum fence_power_command,
 			      struct fence_error *error)
 {
-	ha_time until = ha_time_add(clock_boottime(), p->sequence.timing.power_timeout_us);
 	enum fence_power power;
 
 	if (p->driver->monitor)
-		return p->driver->monitor(p->device, until, error);
+		return p->driver->monitor(p->device, get_query_deadline(p), error);
 	return fence_sequence_read_power(&p->sequence, &power, error);
 }
 
 static int run_driver_query(struct fence_agent_state *p, fence_query_fn *query,
 			    struct fence_error *error)
 {
-	return query(p->device, ha_time_add(clock_boottime(), p->sequence.timing.power_timeout_us),
-		     stdout, error);
+	return query(p->device, get_query_deadline(p), stdout, error);
 }
 
 static int run_list_action(struct fence_agent_state *p, enum fence_power_command,
@@ -520,6 +548,7 @@ static const struct {
 	[FENCE_ACTION_LIST] = {.run = run_list_action},
 	[FENCE_ACTION_IDENTIFY] = {.run = run_identify_action},
 	[FENCE_ACTION_CERTIFICATE] = {.run = run_certificate_action},
+	[FENCE_ACTION_CHECK] = {.run = run_check_action},
 	[FENCE_ACTION_OFF] = {run_off_action, FENCE_CMD_OFF, 1, true, false},
 	[FENCE_ACTION_ON] = {run_on_action, FENCE_CMD_ON, 1, false, true},
 	[FENCE_ACTION_REBOOT] = {run_reboot_action, FENCE_CMD_OFF, 2, true, true},
@@ -537,9 +566,10 @@ static uint64_t compute_deadline_us(const struct fence_agent_state *p)
 	const struct fence_timing *t = &p->sequence.timing;
 	uint64_t session = fence_args_get_duration_us(&p->args, "login_timeout") +
 			   fence_args_get_duration_us(&p->args, "shell_timeout");
-	uint64_t attempt = t->power_timeout_us + t->power_wait_us + session;
-	uint64_t us = fence_args_get_duration_us(&p->args, "deadline");
 	enum fence_action a = p->args.action;
+	uint64_t limit = actions[a].on ? t->on_limit_us : t->off_limit_us;
+	uint64_t attempt = MAX(t->power_timeout_us, limit) + t->power_wait_us + session;
+	uint64_t us = fence_args_get_duration_us(&p->args, "deadline");
 
 	if (us > 0)
 		return us;
@@ -550,11 +580,15 @@ static uint64_t compute_deadline_us(const struct fence_agent_state *p)
 
 static int load_secrets_and_init_driver(struct fence_agent_state *p, struct fence_error *error)
 {
+	uint64_t deadline_us;
 	int r;
 
 	p->device = p->state.data;
 	init_power_sequence(p);
-	fence_deadline_arm(p->driver->name, compute_deadline_us(p));
+	deadline_us = compute_deadline_us(p);
+	fence_deadline_arm(p->driver->name, deadline_us);
+	p->sequence.end =
+		ha_time_add(clock_boottime(), deadline_us - MIN(EXPLAIN_US, deadline_us / 10));
 	r = fence_secrets_load(&p->args, &p->arena, error);
 	return r < 0 ? r : p->driver->check(&p->args, p->device, error);
 }

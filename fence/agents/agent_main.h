@@ -20,7 +20,7 @@
 enum fence_exit {
 	FENCE_EXIT_OK = 0,
 	FENCE_EXIT_FAILED = 1,
-	FENCE_EXIT_STATUS_OFF = 2, /* returned only by the action `status` */
+	FENCE_EXIT_STATUS_OFF = 2, /* returned only by the actions `status` and `check` */
 };
 
 enum fence_power {
@@ -53,6 +53,7 @@ enum fence_action {
 	FENCE_ACTION_SOFT,
 	FENCE_ACTION_IDENTIFY,
 	FENCE_ACTION_CERTIFICATE,
+	FENCE_ACTION_CHECK,
 	FENCE_ACTION_COUNT
 };
 #define FENCE_ACTION_BIT(a) (1U << (a))
@@ -183,6 +184,12 @@ struct fence_driver {
 	 * FENCE_ACTION_CERTIFICATE.
 	 */
 	fence_query_fn *certificate;
+	/*
+	 * Required with FENCE_ACTION_CHECK. Does the work of `monitor`, `read` and `identify` with
+	 * one reading, for devices that log each request as a login.
+	 */
+	int (*inspect)(void *device, ha_time until, FILE *out, enum fence_power *ret_power,
+		       struct fence_error *error);
 	/* Implements the action `monitor`. If this is NULL, that action reads the power state. */
 	int (*monitor)(void *device, ha_time until, struct fence_error *error);
 	/*

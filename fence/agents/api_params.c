@@ -22,7 +22,8 @@ static const struct fence_param common_params[] = {
 	{.name = "delay", .kind = FENCE_KIND_SECOND, .default_value = "0",
 	 .text = "Wait X seconds before an action that switches power"},
 	{.name = "power_timeout", .kind = FENCE_KIND_SECOND, .default_value = "20",
-	 .text = "Wait up to X seconds for the power state to change after a command"},
+	 .text = "Wait up to X seconds for the power state to change after a command; unless set, "
+		 "longer while the device answers"},
 	{.name = "power_wait", .kind = FENCE_KIND_SECOND, .default_value = "0",
 	 .text = "Wait X seconds after a command before reading the power state"},
 	{.name = "login_timeout", .kind = FENCE_KIND_SECOND, .default_value = "5",
@@ -57,6 +58,7 @@ static const char *const action_names[FENCE_ACTION_COUNT] = {
 	[FENCE_ACTION_SOFT] = "soft",
 	[FENCE_ACTION_IDENTIFY] = "identify",
 	[FENCE_ACTION_CERTIFICATE] = "certificate",
+	[FENCE_ACTION_CHECK] = "check",
 };
 
 const char *fence_action_name(enum fence_action action)

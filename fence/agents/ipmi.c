@@ -221,6 +221,17 @@ static bool enable_privilege_workaround(struct ipmi *ipmi, int number)
 }
 
 /*
+ * The fallback suite may be the unsupported one, while the first failed only because the BMC was
+ * busy. Both errors are therefore reported, and they are permanent only if both are.
+ */
+static int fail_with_both_suites(const struct fence_error *first, int number,
+				 struct fence_error *error)
+{
+	return fence_set_error(error, first->final && error->final, "%.250s; cipher suite %d: %s",
+			       first->text, FENCE_IPMI_AUTO_2, ipmi_ctx_strerror(number));
+}
+
+/*
  * Opens a new session with the BMC. Unless a cipher suite is configured, it tries suite 17, and
  * then suite 3 if the BMC rejects or ignores 17. The suite that worked is remembered for later
  * sessions.
@@ -229,6 +240,7 @@ static int open_session(struct ipmi *ipmi, ha_time until, ipmi_ctx_t *ret,
 			struct fence_error *error)
 {
 	int suites[2] = {FENCE_IPMI_AUTO_1, FENCE_IPMI_AUTO_2};
+	struct fence_error first = {0};
 	size_t n = 2;
 
 	if (ipmi->settings.interface != FENCE_IPMI_LAN_2_0 || ipmi->settings.cipher >= 0 ||
@@ -256,9 +268,11 @@ static int open_session(struct ipmi *ipmi, ha_time until, ipmi_ctx_t *ret,
 		close_session(&ctx);
 		if (enable_privilege_workaround(ipmi, number))
 			continue;
-		if (i + 1 == n || !may_be_cipher_suite_error(ipmi, number, suites[i], until))
+		if (n == 1 || !may_be_cipher_suite_error(ipmi, number, suites[i], until))
 			return r;
-		i++;
+		if (++i == n)
+			return fail_with_both_suites(&first, number, error);
+		first = *error;
 	}
 }
 
@@ -302,6 +316,19 @@ static int ipmi_read_power_state(void *device, ha_time until, enum fence_power *
 	return r;
 }
 
+/* The specification lets an operator switch the power, but some BMCs want an administrator. */
+static bool raise_privilege(struct ipmi *ipmi, ipmi_ctx_t ctx)
+{
+	struct fence_ipmi_settings *s = &ipmi->settings;
+
+	if (!s->may_raise_privilege ||
+	    ipmi_ctx_errnum(ctx) != IPMI_ERR_PRIVILEGE_LEVEL_INSUFFICIENT)
+		return false;
+	s->privilege = IPMI_PRIVILEGE_LEVEL_ADMIN;
+	s->may_raise_privilege = false;
+	return true;
+}
+
 static int ipmi_send_chassis_control(void *device, enum fence_power_command command, ha_time until,
 				     struct fence_error *error)
 {
@@ -331,7 +358,10 @@ static int ipmi_send_chassis_control(void *device, enum fence_power_command comm
 	if (ipmi_cmd_chassis_control(ctx, commands[command].control, reply) < 0)
 		r = fail_command(ipmi, ctx, reply, commands[command].what, error);
 	fiid_obj_destroy(reply);
-	return r;
+	if (r >= 0 || !raise_privilege(ipmi, ctx))
+		return r;
+	close_session(&ctx);
+	return ipmi_send_chassis_control(device, command, until, error);
 }
 
 /*

@@ -19,7 +19,8 @@ struct fence_ipmi_settings {
 	const char *password;		 /* NULL: none */
 	unsigned char kg[FENCE_IPMI_KG_MAX];
 	unsigned int kg_bytes;
-	uint8_t privilege; /* IPMI privilege level: 2 user, 3 operator, 4 administrator */
+	uint8_t privilege;	  /* IPMI privilege level: 2 user, 3 operator, 4 administrator */
+	bool may_raise_privilege; /* No level is configured, so a higher one may be tried. */
 	/* authentication type for IPMI 1.5, numbered as in the specification */
 	uint8_t authentication;
 	int cipher; /* IPMI 2.0 cipher suite; -1: choose automatically */

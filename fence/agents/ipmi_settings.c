@@ -31,8 +31,9 @@ const struct fence_param fence_ipmi_params[FENCE_IPMI_PARAMS] = {
 	{.name = "auth", .letter = 'A', .kind = FENCE_KIND_SELECT, .default_value = "md5",
 	 .options = "md5|md2|password|none", .text = "Authentication of IPMI 1.5"},
 	{.name = "privlvl", .letter = 'L', .kind = FENCE_KIND_SELECT,
-	 .default_value = "administrator", .options = "user|operator|administrator",
-	 .text = "Privilege level; switching power requires at least operator"},
+	 .default_value = "operator", .options = "user|operator|administrator",
+	 .text = "Privilege level; unless set, administrator is tried if operator may not switch "
+		 "power"},
 	{.name = "hexadecimal_kg", .secret = true, .text = "K_g key in hexadecimal digits"},
 	{.name = "hexadecimal_kg_file",
 	 .text = "File that holds the K_g key; must be readable only by root"},
@@ -218,6 +219,7 @@ static void parse_privilege_and_auth(const struct fence_args *args, struct fence
 		IPMI_AUTHENTICATION_TYPE_STRAIGHT_PASSWORD_KEY, IPMI_AUTHENTICATION_TYPE_NONE};
 
 	s->privilege = levels[fence_args_get_choice(args, "privlvl")];
+	s->may_raise_privilege = !fence_args_is_set(args, "privlvl");
 	s->authentication = authentications[fence_args_get_choice(args, "auth")];
 }
 

@@ -14,6 +14,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 
 /* consecutive readings of off, each in its own session, that confirm a power-off */
 #define READINGS_OFF 2
@@ -23,7 +24,7 @@
 struct off_attempt {
 	struct fence_sequence *act;
 	enum fence_power_command how;
-	ha_time until;
+	ha_time began, until;
 	ha_time command_due;
 	unsigned int off_readings; /* number of consecutive readings that reported off */
 	/* how often the power was read as on again after it was read as off */
@@ -48,7 +49,35 @@ static void print_trace_line(const struct fence_sequence *seq, const char *what,
 
 static ha_time session_deadline(const struct fence_sequence *seq, ha_time until)
 {
-	return ha_time_max(until, ha_time_add(get_current_time(seq), SESSION_MIN_US));
+	until = ha_time_max(until, ha_time_add(get_current_time(seq), SESSION_MIN_US));
+	return seq->end.us ? ha_time_min(until, seq->end) : until;
+}
+
+/*
+ * Returns the end of a wait that started at `began`, given that the device has answered just now.
+ * A slow device thus gets up to `limit_us`, and a silent one only power_timeout (X40).
+ */
+static ha_time wait_deadline(const struct fence_sequence *seq, ha_time began, uint64_t limit_us)
+{
+	const uint64_t timeout_us = seq->timing.power_timeout_us;
+	uint64_t total_us = MAX(limit_us, timeout_us);
+
+	if (seq->end.us) {
+		uint64_t left_us = ha_time_since(seq->end, began);
+
+		/* The last reading needs time too. */
+		total_us = MIN(total_us, left_us - MIN(SESSION_MIN_US, left_us / 10));
+	}
+	return ha_time_min(ha_time_add(get_current_time(seq), timeout_us),
+			   ha_time_add(began, total_us));
+}
+
+/* Returns the length of a wait for messages, in seconds with one decimal. */
+static double seconds_between(ha_time began, ha_time until)
+{
+	uint64_t tenths = (ha_time_since(until, began) + USEC_PER_SEC / 20) / (USEC_PER_SEC / 10);
+
+	return (double)tenths / 10;
 }
 
 static void sleep_within_deadline(const struct fence_sequence *seq, uint64_t us, ha_time until)
@@ -152,6 +181,7 @@ static int poll_for_off_once(struct off_attempt *off, struct fence_error *error)
 		off->off_readings = 0;
 		return error->final ? r : 0;
 	}
+	off->until = wait_deadline(seq, off->began, seq->timing.off_limit_us);
 	if (power == FENCE_POWER_OFF)
 		return ++off->off_readings >= READINGS_OFF || seq->driver->reads_exactly;
 	if (off->off_readings > 0 && off->how == FENCE_CMD_CYCLE)
@@ -168,7 +198,7 @@ static int poll_for_off_once(struct off_attempt *off, struct fence_error *error)
 /* Builds the error message after a timeout, including any error of the last poll. */
 static void describe_unconfirmed_off(const struct off_attempt *off, struct fence_error *error)
 {
-	double seconds = (double)off->act->timing.power_timeout_us / USEC_PER_SEC;
+	double seconds = seconds_between(off->began, off->until);
 	char last[FENCE_ERROR_SIZE];
 
 	memcpy(last, error->text, sizeof last);
@@ -214,7 +244,8 @@ enum fence_confirmation fence_sequence_power_off(struct fence_sequence *seq,
 	struct off_attempt off = {
 		.act = seq,
 		.how = how,
-		.until = ha_time_add(get_current_time(seq), seq->timing.power_timeout_us),
+		.began = get_current_time(seq),
+		.until = wait_deadline(seq, get_current_time(seq), 0),
 		.command_due = get_current_time(seq),
 	};
 
@@ -237,8 +268,8 @@ enum fence_confirmation fence_sequence_power_off(struct fence_sequence *seq,
 
 static int attempt_power_on(struct fence_sequence *seq, struct fence_error *error)
 {
-	ha_time until = ha_time_add(get_current_time(seq), seq->timing.power_timeout_us);
-	ha_time again = HA_TIME_NEVER;
+	const ha_time began = get_current_time(seq);
+	ha_time until = wait_deadline(seq, began, 0), again = HA_TIME_NEVER;
 	bool accepted = false;
 
 	for (;;) {
@@ -265,15 +296,14 @@ static int attempt_power_on(struct fence_sequence *seq, struct fence_error *erro
 			return 0;
 		if (r < 0 && error->final)
 			return r;
+		if (r >= 0)
+			until = wait_deadline(seq, began, seq->timing.on_limit_us);
 		/* Unless the command was accepted, `error` has the reason for that. */
 		if (ha_time_reached(until, get_current_time(seq)))
-			return r < 0 || !accepted
-				       ? -EIO
-				       : fence_set_error(error, false,
-							 "power is still off after %g "
-							 "s",
-							 (double)seq->timing.power_timeout_us /
-								 USEC_PER_SEC);
+			return r < 0 || !accepted ? -EIO
+						  : fence_set_error(error, false,
+								    "power is still off after %g s",
+								    seconds_between(began, until));
 		sleep_within_deadline(seq,
 				      (r < 0 || !accepted) &&
 						      seq->timing.fail_us > seq->timing.poll_us
@@ -290,6 +320,8 @@ int fence_sequence_power_on(struct fence_sequence *seq, struct fence_error *erro
 	for (unsigned int i = 0; r < 0 && i <= seq->timing.retry_on; i++) {
 		r = attempt_power_on(seq, error);
 		if (r < 0 && error->final)
+			break;
+		if (seq->end.us && ha_time_since(seq->end, get_current_time(seq)) <= SESSION_MIN_US)
 			break;
 	}
 	return r;

@@ -11,9 +11,14 @@
 
 struct fence_timing {
 	uint64_t power_timeout_us; /* how long to wait for a power state to be reached */
-	uint64_t power_wait_us;	   /* pause between a command and the first reading */
-	uint64_t poll_us;	   /* pause between readings that do not show the target state */
-	uint64_t fail_us;	   /* pause after a command or a reading has failed */
+	/*
+	 * While the device answers, each reading restarts `power_timeout_us`, up to these totals.
+	 * 0: the wait is not extended.
+	 */
+	uint64_t off_limit_us, on_limit_us;
+	uint64_t power_wait_us; /* pause between a command and the first reading */
+	uint64_t poll_us;	/* pause between readings that do not show the target state */
+	uint64_t fail_us;	/* pause after a command or a reading has failed */
 	uint64_t confirm_us; /* pause between the two readings that confirm that the power is off */
 	/* the power-on command is repeated if the node is still off after this time */
 	uint64_t repeat_on_us;
@@ -26,6 +31,8 @@ struct fence_sequence {
 	const struct fence_driver *driver;
 	void *device;
 	struct fence_timing timing;
+	/* Waits end before this time, so that the agent can still explain; zero: no such time. */
+	ha_time end;
 	ha_time (*now)(void *userdata);
 	void (*sleep)(void *userdata, uint64_t us);
 	/* Prints a line for --verbose. May be NULL. */

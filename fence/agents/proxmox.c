@@ -305,6 +305,24 @@ static int wait_for_task(struct proxmox *p, const json_t *id, ha_time until,
 	return 0;
 }
 
+/*
+ * A pending shutdown holds the guest's lock, and would delay the stop. Hosts that do not know the
+ * parameter for aborting it, or do not allow it, get a plain stop.
+ */
+static int stop_guest(struct proxmox *p, ha_time until, json_t **ret_task,
+		      struct fence_error *error)
+{
+	struct request request = {"status/stop?overrule-shutdown=1", true, until};
+	int r = send_guest_request(p, request, ret_task, error);
+	long status = 0;
+
+	(void)curl_easy_getinfo(p->curl, CURLINFO_RESPONSE_CODE, &status);
+	if (r >= 0 || status < 400)
+		return r;
+	request.path = "status/stop";
+	return send_guest_request(p, request, ret_task, error);
+}
+
 static int proxmox_send_command(void *device, enum fence_power_command command, ha_time until,
 				struct fence_error *error)
 {
@@ -316,9 +334,8 @@ static int proxmox_send_command(void *device, enum fence_power_command command, 
 
 	if (r < 0 || (power == FENCE_POWER_ON) == on)
 		return r;
-	r = send_guest_request(p,
-			       (struct request){on ? "status/start" : "status/stop", true, until},
-			       &task, error);
+	r = on ? send_guest_request(p, (struct request){"status/start", true, until}, &task, error)
+	       : stop_guest(p, until, &task, error);
 	return r < 0 ? r : wait_for_task(p, task, until, error);
 }
 

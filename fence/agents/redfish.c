@@ -248,6 +248,17 @@ static bool offers_reset_type(const struct redfish *rf, enum redfish_reset reset
 	return rf->system.resets & (1U << reset);
 }
 
+/* If the list cannot be read, all reset types still count as offered. */
+static void read_reset_info(struct redfish *rf, ha_time until)
+{
+	_cleanup_(redfish_reply_clear) struct redfish_reply reply = {0};
+	struct fence_error ignored;
+
+	if (rf->system.reset_info[0] &&
+	    get_json_resource(rf, rf->system.reset_info, until, &reply, &ignored) >= 0)
+		rf->system.resets = redfish_parse_reset_info(reply.json);
+}
+
 static int check_reset_type_offered(const struct redfish *rf, enum redfish_reset reset,
 				    struct fence_error *error)
 {
@@ -321,6 +332,10 @@ static int post_reset_action(struct redfish *rf, ha_time until, struct fence_err
 		return 0;
 	if (r >= 0)
 		r = redfish_fail_with_reply(&rf->client, name, &reply, error);
+	/* A BMC may accept a reset type only in some power states, and "On" only a little later. */
+	if (command->type != FENCE_CMD_ON && rf->system.state == REDFISH_STATE_ON &&
+	    redfish_is_unsupported_value(reply.json))
+		error->final = true;
 	if (reply.delivery == REDFISH_SENT)
 		command->maybe_delivered = MAYBE_DELIVERED_MAX;
 	else if (reply.delivery == REDFISH_MAYBE_LOST || reply.status == 302 ||
@@ -359,6 +374,8 @@ static int redfish_send_power_command(void *device, enum fence_power_command typ
 	r = rf->has_system ? 0 : read_computer_system(rf, until, error);
 	if (r < 0)
 		return r;
+	if (type != FENCE_CMD_OFF) /* ForceOff has no alternative, and must not be delayed. */
+		read_reset_info(rf, query_deadline(rf, until));
 	command->reset = choose_reset_type(rf, type);
 	/* Some BMCs list only the reset types that apply in the present state. */
 	if (!offers_reset_type(rf, command->reset) && is_already_in_target_state(rf, type))
@@ -370,35 +387,70 @@ static int redfish_send_power_command(void *device, enum fence_power_command typ
 
 /* ---- queries ---- */
 
-/*
- * Implements the action `monitor`. Besides reading the power state, it checks that the BMC offers
- * ForceOff, so that a BMC without ForceOff is detected before a failover.
- */
-static int redfish_check_can_power_off(void *device, ha_time until, struct fence_error *error)
+/* Also checks that the BMC offers ForceOff, so that its lack is found before a failover. */
+static int read_and_check_system(struct redfish *rf, ha_time until, enum fence_power *ret_power,
+				 struct fence_error *error)
 {
-	struct redfish *rf = device;
-	enum fence_power power;
-	int r = redfish_read_power_state(device, until, &power, error);
+	int r = redfish_read_power_state(rf, until, ret_power, error);
 
 	if (r < 0 || rf->system.state != REDFISH_STATE_ON)
 		return r;
+	read_reset_info(rf, query_deadline(rf, until));
 	return check_reset_type_offered(rf, REDFISH_RESET_FORCE_OFF, error);
 }
 
-static int redfish_print_identity(void *device, ha_time until, FILE *out, struct fence_error *error)
+static int redfish_check_can_power_off(void *device, ha_time until, struct fence_error *error)
 {
-	struct redfish *rf = device;
-	const struct redfish_system *system = &rf->system;
-	int r = read_computer_system(rf, query_deadline(rf, until), error);
+	enum fence_power power;
 
-	if (r < 0)
-		return r;
+	return read_and_check_system(device, until, &power, error);
+}
+
+static void print_identifiers(const struct redfish_system *system, FILE *out)
+{
 	if (system->uuid[0])
 		(void)fprintf(out, "uuid=%s\n", system->uuid);
 	if (system->serial[0])
 		(void)fprintf(out, "serial=%s\n", system->serial);
 	if (system->name[0])
 		(void)fprintf(out, "name=%s\n", system->name);
+}
+
+static int redfish_print_identity(void *device, ha_time until, FILE *out, struct fence_error *error)
+{
+	struct redfish *rf = device;
+	int r = read_computer_system(rf, query_deadline(rf, until), error);
+
+	if (r >= 0)
+		print_identifiers(&rf->system, out);
+	return r;
+}
+
+static void print_missing_reset_types(const struct redfish *rf, FILE *out)
+{
+	static const enum redfish_reset optional[] = {REDFISH_RESET_FORCE_RESTART,
+						      REDFISH_RESET_POWER_CYCLE, REDFISH_RESET_NMI};
+	unsigned int n = 0;
+
+	for (size_t i = 0; i < FENCE_LENGTH(optional); i++)
+		if (!offers_reset_type(rf, optional[i]))
+			(void)fprintf(out, "%s%s",
+				      n++ ? ", " : "lacks=", redfish_reset_name(optional[i]));
+	if (n > 0)
+		(void)fputc('\n', out);
+}
+
+static int redfish_inspect(void *device, ha_time until, FILE *out, enum fence_power *ret_power,
+			   struct fence_error *error)
+{
+	struct redfish *rf = device;
+	int r = read_and_check_system(rf, until, ret_power, error);
+
+	if (r < 0)
+		return r;
+	print_identifiers(&rf->system, out);
+	if (rf->system.state == REDFISH_STATE_ON)
+		print_missing_reset_types(rf, out);
 	return 0;
 }
 
@@ -456,7 +508,8 @@ const struct fence_driver fence_redfish_driver = {
 		   FENCE_ACTION_BIT(FENCE_ACTION_REBOOT) | FENCE_ACTION_BIT(FENCE_ACTION_RESET) |
 		   FENCE_ACTION_BIT(FENCE_ACTION_CYCLE) | FENCE_ACTION_BIT(FENCE_ACTION_DIAG) |
 		   FENCE_ACTION_BIT(FENCE_ACTION_SOFT) | FENCE_ACTION_BIT(FENCE_ACTION_IDENTIFY) |
-		   FENCE_ACTION_BIT(FENCE_ACTION_CERTIFICATE),
+		   FENCE_ACTION_BIT(FENCE_ACTION_CERTIFICATE) |
+		   FENCE_ACTION_BIT(FENCE_ACTION_CHECK),
 	.device_size = sizeof(struct redfish),
 	.check = redfish_init_settings,
 	.read = redfish_read_power_state,
@@ -465,6 +518,7 @@ const struct fence_driver fence_redfish_driver = {
 	.list = redfish_list_systems,
 	.identify = redfish_print_identity,
 	.certificate = redfish_show_certificate,
+	.inspect = redfish_inspect,
 	.monitor = redfish_check_can_power_off,
 	.close = redfish_close,
 };

@@ -110,6 +110,8 @@ struct redfish_system {
 	char reset[REDFISH_PATH_SIZE];
 	/* supported reset types, as bits of enum redfish_reset; all if the BMC lists none */
 	unsigned int resets;
+	/* path of the ActionInfo that lists them, if the system itself does not; otherwise "" */
+	char reset_info[REDFISH_PATH_SIZE];
 	char uuid[REDFISH_TEXT_SIZE], serial[REDFISH_TEXT_SIZE], name[REDFISH_TEXT_SIZE];
 };
 
@@ -119,6 +121,8 @@ struct redfish_system {
  */
 _must_check_ int redfish_system_parse(const json_t *json, const char *host, const char *path,
 				      struct redfish_system *ret, struct fence_error *error);
+/* Returns the reset types that an ActionInfo resource lists, as in struct redfish_system. */
+unsigned int redfish_parse_reset_info(const json_t *json);
 /*
  * Extracts the path of the only member of a collection of systems. Fails unless there is exactly
  * one member.
@@ -133,6 +137,8 @@ _must_check_ int redfish_get_only_system(const json_t *json, const char *host,
 void redfish_extract_message(const json_t *json, char ret[REDFISH_TEXT_SIZE]);
 /* Returns whether an error reply says that the BMC has no free session. */
 bool redfish_is_session_limit(const json_t *json);
+/* Returns whether an error reply says that the BMC does not support the requested value. */
+bool redfish_is_unsupported_value(const json_t *json);
 /*
  * Returns whether the reply of a Redfish task monitor, with this HTTP status, says that the
  * operation has failed.

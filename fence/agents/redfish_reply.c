@@ -198,9 +198,8 @@ static void parse_power_state(const json_t *json, struct redfish_system *system)
 	}
 }
 
-static unsigned int parse_allowed_reset_types(const json_t *action)
+static unsigned int parse_allowed_reset_types(const json_t *values)
 {
-	const json_t *values = json_object_get(action, "ResetType@Redfish.AllowableValues");
 	unsigned int resets = 0;
 
 	if (json_array_size(values) == 0)
@@ -215,12 +214,23 @@ static unsigned int parse_allowed_reset_types(const json_t *action)
 	return resets;
 }
 
+unsigned int redfish_parse_reset_info(const json_t *json)
+{
+	const json_t *parameters = json_object_get(json, "Parameters"), *values = NULL;
+
+	for (size_t i = 0; i < json_array_size(parameters); i++)
+		if (member_equals(json_array_get(parameters, i), "Name", "ResetType"))
+			values = json_object_get(json_array_get(parameters, i), "AllowableValues");
+	return parse_allowed_reset_types(values);
+}
+
 int redfish_system_parse(const json_t *json, const char *host, const char *path,
 			 struct redfish_system *ret, struct fence_error *error)
 {
 	const json_t *action = json_object_get(json_object_get(json, "Actions"), RESET_ACTION);
 	const char *type = redfish_get_string(json, "@odata.type");
-	struct redfish_system system = {.resets = parse_allowed_reset_types(action)};
+	const json_t *resets = json_object_get(action, "ResetType@Redfish.AllowableValues");
+	struct redfish_system system = {.resets = parse_allowed_reset_types(resets)};
 	char id[REDFISH_PATH_SIZE], text[REDFISH_TEXT_SIZE];
 
 	if (type ? !has_prefix(type, "#ComputerSystem.") : !action) {
@@ -249,6 +259,10 @@ int redfish_system_parse(const json_t *json, const char *host, const char *path,
 	if (redfish_link_to_path(host, redfish_get_string(action, "target"), system.reset) < 0 ||
 	    redfish_is_other_system(path, system.reset))
 		system.reset[0] = '\0';
+	if (json_array_size(resets) > 0 ||
+	    redfish_link_to_path(host, redfish_get_string(action, "@Redfish.ActionInfo"),
+				 system.reset_info) < 0)
+		system.reset_info[0] = '\0';
 	copy_printable_member(system.uuid, json, "UUID");
 	copy_printable_member(system.name, json, "HostName");
 	/*
@@ -339,6 +353,19 @@ bool redfish_is_session_limit(const json_t *json)
 			    redfish_get_string(json_array_get(messages, i), "MessageId")))
 			return true;
 	return is_session_limit_id(redfish_get_string(json_object_get(json, "error"), "code"));
+}
+
+bool redfish_is_unsupported_value(const json_t *json)
+{
+	const json_t *messages = get_message_array(json);
+
+	for (size_t i = 0; i < json_array_size(messages); i++) {
+		const char *id = redfish_get_string(json_array_get(messages, i), "MessageId");
+
+		if (id && (strstr(id, "ParameterNotSupported") || strstr(id, "ValueNotInList")))
+			return true;
+	}
+	return false;
 }
 
 bool redfish_task_failed(long status, const json_t *json)

@@ -14,9 +14,12 @@
 #include <jansson.h>
 #include <poll.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/uio.h>
 
 #define EXIT_OFF 2 /* exit code with which the action "status" reports that the power is off */
+/* allows for the start and the exit of an agent */
+#define AGENT_EXIT_US (250 * USEC_PER_MSEC)
 
 /* ---- result lines ---- */
 
@@ -76,7 +79,7 @@ void fence_runner_print_final_result(struct fence_runner *runner, const char *re
 
 /*
  * Stores the UUID and the serial number that the action "identify" has printed, and describes the
- * machine in the text of the result.
+ * machine.
  */
 static void parse_identity_output(struct fence_runner *runner, size_t i)
 {
@@ -88,10 +91,12 @@ static void parse_identity_output(struct fence_runner *runner, size_t i)
 			       sizeof r->uuid);
 	fence_output_get_value(&runner->output[i], &runner->secrets, "serial", r->serial,
 			       sizeof r->serial);
+	fence_output_get_value(&runner->output[i], &runner->secrets, "lacks", r->lacks,
+			       sizeof r->lacks);
 	(void)snprintf(text, sizeof text, "%.64s%s%s%.64s%sUUID %.64s", name, *name ? ", " : "",
 		       *r->serial ? "serial number " : "", r->serial, *r->serial ? ", " : "",
 		       *r->uuid ? r->uuid : "unknown");
-	memcpy(r->text, text, sizeof text);
+	memcpy(r->machine, text, sizeof text);
 }
 
 /* The last line of another party's agent is only for administrators (BK10). */
@@ -139,8 +144,10 @@ static void evaluate_agent_exit(struct fence_runner *runner, size_t i,
 	if (r->ok && action->identifies)
 		parse_identity_output(runner, i);
 	explicit_bzero(runner->output_buffer[i], sizeof runner->output_buffer[i]);
-	if (r->ok && action->identifies)
+	if (r->ok && action->identifies && !reads) {
+		memcpy(r->text, r->machine, sizeof r->text);
 		return;
+	}
 	if (r->ok && !strstr(printed, "Success") && !strstr(printed, "Status"))
 		return; /* ignore interpreter warnings and the like */
 	if (exited && printed[0])
@@ -156,10 +163,13 @@ static void evaluate_agent_exit(struct fence_runner *runner, size_t i,
  * swapped out.
  */
 static int create_agent_input_pipe(const struct fence_agent_call *action, const char *body,
-				   int *ret_fd)
+				   uint64_t deadline_us, int *ret_fd)
 {
 	char header[128];
-	int n = snprintf(header, sizeof header, "action=%s\n", action->name), fds[2];
+	int n = deadline_us ? snprintf(header, sizeof header, "action=%s\ndeadline=%.3f\n",
+				       action->name, (double)deadline_us / USEC_PER_SEC)
+			    : snprintf(header, sizeof header, "action=%s\n", action->name);
+	int fds[2];
 	const struct iovec parts[] = {{header, (size_t)n},
 				      {(void *)(uintptr_t)body, strlen(body)},
 				      {(void *)(uintptr_t)action->extra, strlen(action->extra)}};
@@ -173,12 +183,19 @@ static int create_agent_input_pipe(const struct fence_agent_call *action, const 
 	return n;
 }
 
+/* Holdfast's own agents end before they are killed, so that they can explain a failure (X40). */
+static uint64_t get_agent_deadline_us(const struct fence_unit *unit, uint64_t timeout_us)
+{
+	return unit->kind == FENCE_UNIT_OWN ? timeout_us - MIN(AGENT_EXIT_US, timeout_us / 10) : 0;
+}
+
 static void start_agent(struct fence_runner *runner, const struct fence_agent_call *action,
 			size_t i)
 {
 	const struct fence_unit *unit = &runner->unit[i];
 	uint64_t left_us = ha_time_since(runner->until, clock_boottime());
-	uint64_t timeout_us = unit->device->timeout_us * runner->timeout_factor;
+	uint64_t timeout_us =
+		MAX(unit->device->timeout_us * runner->timeout_factor, action->min_timeout_us);
 	struct proc_program program = {
 		.argv = (char *[]){(char *)(uintptr_t)unit->path, NULL},
 		.env = fence_environment,
@@ -191,7 +208,8 @@ static void start_agent(struct fence_runner *runner, const struct fence_agent_ca
 						 .size = sizeof runner->output_buffer[i],
 						 .max_total = FENCE_OUTPUT_MAX};
 	runner->process[i] = (struct proc_watch){.result.text = "cannot create a pipe"};
-	if (create_agent_input_pipe(action, unit->body, &input) < 0)
+	if (create_agent_input_pipe(action, unit->body,
+				    get_agent_deadline_us(unit, program.timeout_us), &input) < 0)
 		return;
 	program.input = input;
 	proc_watch_start(&runner->process[i], &program, &runner->output[i]);
@@ -222,7 +240,7 @@ static bool start_waiting_agents(struct fence_runner *runner, const struct fence
 		start_agent(runner, action, i);
 		if (runner->process[i].pid <= 0) {
 			evaluate_agent_exit(runner, i, action);
-			fence_runner_print_device_result(runner, i, action->name);
+			fence_runner_print_device_result(runner, i, action->step ?: action->name);
 		}
 	}
 	for (size_t i = 0; i < runner->n; i++)
@@ -267,7 +285,7 @@ static void collect_finished_agents(struct fence_runner *runner,
 		if (p->pid > 0)
 			continue;
 		evaluate_agent_exit(runner, i, action);
-		fence_runner_print_device_result(runner, i, action->name);
+		fence_runner_print_device_result(runner, i, action->step ?: action->name);
 	}
 }
 

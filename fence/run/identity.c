@@ -182,25 +182,24 @@ static node_mask find_nodes_with_serial(const struct fence_identity *nodes, uint
 
 /*
  * Decides from one kind of identifier whether a fence device controls the node `target`. `same` is
- * the set of nodes that have the identifier that the device reports. `unique` is true if the target
- * has an identifier of this kind and no other node has the same value. Containers and cloned
- * virtual machines often have identical values.
+ * the set of nodes that have the identifier that the device reports. Containers and cloned virtual
+ * machines often have identical values.
  */
-static enum fence_match evaluate_identifier_match(node_mask same, bool unique, uint8_t target,
-						  uint8_t *ret_node)
+static enum fence_match evaluate_identifier_match(node_mask same, uint8_t target, uint8_t *ret_node)
 {
 	if (node_mask_has(same, target))
 		return same == node_bit(target) ? FENCE_MATCH_YES : FENCE_MATCH_UNKNOWN;
 	if (same)
 		*ret_node = (uint8_t)node_mask_first(same);
-	return same || unique ? FENCE_MATCH_NO : FENCE_MATCH_UNKNOWN;
+	return same ? FENCE_MATCH_NO : FENCE_MATCH_UNKNOWN;
 }
 
-enum fence_match fence_identity_match(const struct fence_identity *device,
+enum fence_match fence_identity_match(const struct fence_identity *device, bool exact,
 				      const struct fence_identity nodes[NODES_MAX], uint8_t target,
 				      uint8_t *ret_node)
 {
-	enum fence_match match = FENCE_MATCH_UNKNOWN;
+	const node_mask self = node_bit(target);
+	enum fence_match match;
 
 	*ret_node = NODE_NONE;
 	if (!fence_identity_is_known(device))
@@ -209,15 +208,19 @@ enum fence_match fence_identity_match(const struct fence_identity *device,
 	 * The UUID takes precedence over the serial number, which the blades of one chassis may
 	 * share.
 	 */
-	if (has_uuid(device))
-		match = evaluate_identifier_match(find_nodes_with_uuid(nodes, device),
-						  find_nodes_with_uuid(nodes, &nodes[target]) ==
-							  node_bit(target),
+	match = evaluate_identifier_match(find_nodes_with_uuid(nodes, device), target, ret_node);
+	if (match == FENCE_MATCH_UNKNOWN)
+		match = evaluate_identifier_match(find_nodes_with_serial(nodes, device->serials[0]),
 						  target, ret_node);
-	if (match == FENCE_MATCH_UNKNOWN && device->serials[0])
-		match = evaluate_identifier_match(
-			find_nodes_with_serial(nodes, device->serials[0]),
-			find_nodes_with_serial(nodes, nodes[target].serials[0]) == node_bit(target),
-			target, ret_node);
-	return match;
+	if (match != FENCE_MATCH_UNKNOWN || !has_uuid(device) ||
+	    find_nodes_with_uuid(nodes, &nodes[target]) != self)
+		return match;
+	/*
+	 * The UUID belongs to no node. Some BMCs make one up, for example from their MAC address,
+	 * so it proves another machine only if the serial number differs too.
+	 */
+	if (exact || (device->serials[0] && !find_nodes_with_serial(nodes, device->serials[0]) &&
+		      find_nodes_with_serial(nodes, nodes[target].serials[0]) == self))
+		return FENCE_MATCH_NO;
+	return FENCE_MATCH_UNKNOWN;
 }

@@ -82,14 +82,6 @@ static bool fail_with_text(struct level_run *level, size_t i, const char *text)
 
 /* ---- running actions on the devices ---- */
 
-static bool run_action_on_units(struct level_run *level, const char *action, unsigned int mask)
-{
-	const struct fence_agent_call some = {.name = action, .extra = "", .mask = mask};
-
-	return fence_runner_run_action(level->runner, &some) ||
-	       fail_with_unit_errors(level, mask, action);
-}
-
 /* Returns the bit mask of the devices that cut off storage rather than power. */
 static unsigned int storage_units_mask(const struct fence_runner *runner)
 {
@@ -111,12 +103,21 @@ static unsigned int units_with_status_mask(const struct fence_runner *runner)
 	return mask;
 }
 
-static bool read_all_power_states(struct level_run *level)
+/* Returns the bit mask of the devices whose agent has the action "check". */
+static unsigned int units_with_check_mask(const struct fence_runner *runner)
 {
-	const struct fence_agent_call status = {.name = "status",
-						.extra = "",
-						.mask = units_with_status_mask(level->runner),
-						.reads = true};
+	unsigned int mask = 0;
+
+	for (size_t i = 0; i < runner->n; i++)
+		if (config_fence_agent_is(runner->unit[i].device, "fence_holdfast_redfish"))
+			mask |= 1U << i;
+	return mask;
+}
+
+static bool read_power_states(struct level_run *level, unsigned int mask)
+{
+	const struct fence_agent_call status = {
+		.name = "status", .extra = "", .mask = mask, .reads = true};
 
 	return fence_runner_run_action(level->runner, &status);
 }
@@ -152,7 +153,7 @@ static bool poll_until_all_off(struct level_run *level, ha_time until)
 	bool on[FENCE_LEVEL_DEVICES_MAX] = {false};
 
 	for (;;) {
-		bool answered = read_all_power_states(level);
+		bool answered = read_power_states(level, units_with_status_mask(runner));
 		struct pollfd ended = {.fd = runner->signals, .events = POLLIN};
 		ha_time next = ha_time_add(clock_boottime(), PAUSE_MS * USEC_PER_MSEC);
 
@@ -399,17 +400,21 @@ static bool power_on_level(struct level_run *level)
 	const struct fence_task *task = level->task;
 	unsigned int storage = storage_units_mask(level->runner),
 		     all = all_units_mask(level->runner);
+	const bool is_self = task->self == task->target;
+	const struct fence_agent_call on = {.name = "on",
+					    .extra = "",
+					    .mask = is_self ? storage : all & ~storage,
+					    .min_timeout_us = is_self ? 0 : FENCE_POWER_ON_US};
 
-	if (!run_action_on_units(level, "on",
-				 task->self == task->target ? storage : all & ~storage))
-		return false;
+	if (!fence_runner_run_action(level->runner, &on))
+		return fail_with_unit_errors(level, on.mask, on.name);
 	level->end.power = FENCE_READ_ON;
 	return true;
 }
 
 static bool query_level_status(struct level_run *level)
 {
-	bool ok = read_all_power_states(level);
+	bool ok = read_power_states(level, units_with_status_mask(level->runner));
 
 	level->end.power = combine_power_states(level->runner);
 	if (!units_with_status_mask(level->runner))
@@ -417,36 +422,69 @@ static bool query_level_status(struct level_run *level)
 	return ok || fail_with_unit_errors(level, units_with_status_mask(level->runner), "status");
 }
 
+static void report_missing_commands(struct fence_runner *runner, size_t i)
+{
+	struct fence_result *r = &runner->result[i];
+
+	if (!r->lacks[0])
+		return;
+	(void)snprintf(r->text, sizeof r->text, "the device does not offer %s", r->lacks);
+	r->took_us = 0;
+	fence_runner_print_device_result(runner, i, "commands");
+}
+
 /*
  * Runs the actions "monitor" and "status" on the devices. For most of Holdfast's own agents, the
- * two actions are equivalent, so "monitor" is skipped. The exception is the Redfish agent, whose
- * "monitor" also checks that the BMC offers ForceOff.
+ * two actions are equivalent, so "monitor" is skipped. The Redfish agent does both, and "identify"
+ * too, in the action "check", because BMCs log each of its requests as a login.
  */
 static bool monitor_level_devices(struct level_run *level)
 {
 	struct fence_runner *runner = level->runner;
 	struct fence_agent_call monitor = {.name = "monitor", .extra = ""};
+	const struct fence_agent_call check = {.name = "check",
+					       .step = "status",
+					       .extra = "",
+					       .mask = units_with_check_mask(runner),
+					       .reads = true,
+					       .identifies = true};
+	bool ok;
 
 	for (size_t i = 0; i < runner->n; i++)
-		if (runner->unit[i].kind != FENCE_UNIT_OWN ||
-		    config_fence_agent_is(runner->unit[i].device, "fence_holdfast_redfish"))
+		if (runner->unit[i].kind != FENCE_UNIT_OWN)
 			monitor.mask |= 1U << i;
 	if (monitor.mask && !fence_runner_run_action(runner, &monitor))
 		return fail_with_unit_errors(level, monitor.mask, "monitor");
-	if (units_with_status_mask(runner) && !query_level_status(level))
-		return false;
+	ok = fence_runner_run_action(runner, &check);
+	ok = read_power_states(level, units_with_status_mask(runner) & ~check.mask) && ok;
+	level->end.power = combine_power_states(runner);
+	if (!ok)
+		return fail_with_unit_errors(level, units_with_status_mask(runner), "status");
 	for (size_t i = 0; i < runner->n; i++)
 		level->status_us[i] =
 			units_with_status_mask(runner) & 1U << i ? runner->result[i].took_us : 0;
+	for (size_t i = 0; i < runner->n; i++)
+		report_missing_commands(runner, i);
 	return true;
 }
 
 static bool identify_level_devices(struct level_run *level)
 {
-	const struct fence_agent_call action = {
-		.name = "identify", .extra = "", .mask = level->identifies, .identifies = true};
+	struct fence_runner *runner = level->runner;
+	const unsigned int known = level->identifies & units_with_check_mask(runner);
+	const struct fence_agent_call action = {.name = "identify",
+						.extra = "",
+						.mask = level->identifies & ~known,
+						.identifies = true};
 
-	return fence_runner_run_action(level->runner, &action) ||
+	for (size_t i = 0; i < runner->n; i++) {
+		if (!(known & 1U << i))
+			continue;
+		memcpy(runner->result[i].text, runner->result[i].machine, FENCE_TEXT);
+		runner->result[i].took_us = 0;
+		fence_runner_print_device_result(runner, i, action.name);
+	}
+	return fence_runner_run_action(runner, &action) ||
 	       fail_with_unit_errors(level, action.mask, action.name);
 }
 
@@ -606,6 +644,27 @@ static bool power_off_then_on(struct level_run *level)
 	return power_off_level(level) && power_on_level(level);
 }
 
+/*
+ * Restarts the machine by another command, because many BMCs lack the power cycle and some the
+ * reset (X41). A node cannot switch itself on again, so it tries the other of these two.
+ */
+static bool restart_by_other_command(struct level_run *level, enum fence_meta_action refused)
+{
+	const bool was_reset = refused == FENCE_META_RESET;
+	const struct fence_agent_call other = {
+		.name = was_reset ? "cycle" : "reset", .extra = "", .mask = 1};
+
+	if (refused == FENCE_META_DIAG || level->runner->aborted ||
+	    level->runner->unit[0].kind != FENCE_UNIT_OWN)
+		return false;
+	if (level->task->self != level->task->target)
+		return power_off_then_on(level);
+	return fence_metadata_has_action(level->meta,
+					 was_reset ? FENCE_META_CYCLE : FENCE_META_RESET) &&
+	       (fence_runner_run_action(level->runner, &other) ||
+		fail_with_unit_errors(level, 1, other.name));
+}
+
 static bool reset_cycle_or_diag(struct level_run *level, enum fence_meta_action wanted)
 {
 	struct fence_agent_call action;
@@ -620,7 +679,8 @@ static bool reset_cycle_or_diag(struct level_run *level, enum fence_meta_action 
 		return false;
 	if (choose_single_agent_action(level, wanted, &action)) {
 		if (!fence_runner_run_action(level->runner, &action))
-			return fail_with_unit_errors(level, 1, action.name);
+			return fail_with_unit_errors(level, 1, action.name) ||
+			       restart_by_other_command(level, wanted);
 		if (action.extra[0])
 			append_result_text(
 				level, 0,

@@ -25,6 +25,8 @@ struct fence_result {
 	char text[FENCE_TEXT];
 	/* The machine's identifiers, as reported by the action "identify". */
 	char uuid[FENCE_IDENTIFIER_SIZE], serial[FENCE_IDENTIFIER_SIZE];
+	char machine[FENCE_TEXT];	   /* the same in readable form */
+	char lacks[FENCE_IDENTIFIER_SIZE]; /* the commands that the device does not offer */
 };
 
 struct fence_runner {
@@ -51,11 +53,13 @@ struct fence_runner {
 /* One action to run on the fence devices whose bits are set in `mask`. */
 struct fence_agent_call {
 	const char *name;  /* name of the action, such as "off" */
+	const char *step;  /* the name in the result lines, if that differs; or NULL */
 	const char *extra; /* an additional line that overrides the device's parameters, or "" */
 	const char *match; /* text to look for in the output, or NULL */
 	unsigned int mask;
-	bool reads;	 /* the action reads the power state, and exit code 2 means off */
-	bool identifies; /* the output has lines "uuid=", "serial=" and "name=" */
+	uint64_t min_timeout_us; /* The agents get this long even if their timeout is shorter. */
+	bool reads;		 /* the action reads the power state, and exit code 2 means off */
+	bool identifies;	 /* the output has lines "uuid=", "serial=" and "name=" */
 };
 /*
  * Runs the action on each device in its mask, and prints each result line when the agent ends.

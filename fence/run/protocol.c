@@ -42,22 +42,25 @@ uint64_t fence_op_timeout_us(const struct config *config, uint8_t target, uint8_
 			     enum fence_op op)
 {
 	uint64_t us = config_fence_level_timeout_us(config, target, level);
+	uint64_t on_us = us > FENCE_POWER_ON_US ? us : FENCE_POWER_ON_US;
 
 	switch (op) {
 	/*
-	 * These operations read the agent's metadata first, and may need both a power-off and a
-	 * power-on.
+	 * These operations read the agent's metadata first. If the device refuses the command, they
+	 * need a power-off and a power-on too.
 	 */
 	case FENCE_OP_RESET:
 	case FENCE_OP_CYCLE:
+		return METADATA_US + 2 * us + on_us;
 	case FENCE_OP_DIAG:
 		return METADATA_US + 2 * us;
+	case FENCE_OP_ON:
+		return config_storage_fence_levels(config, target) & 1U << level ? us : on_us;
 	case FENCE_OP_TEST:
 		return METADATA_US + 3 * us * FENCE_TEST_TIMEOUT_FACTOR;
 	case FENCE_OP_CHECK: /* runs the three actions monitor, status and identify */
 		return 3 * us;
 	case FENCE_OP_OFF:
-	case FENCE_OP_ON:
 	case FENCE_OP_STATUS:
 	case FENCE_OP_COUNT_:
 	default:

@@ -10,6 +10,7 @@ import os
 import socket
 import struct
 import threading
+import time
 
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 
@@ -41,6 +42,9 @@ class Bmc17(threading.Thread):
         self.refusal = b'\xc1'  # completion code for unsupported commands
         self.listed_suites = None  # for Get Channel Cipher Suites; None: it gets no reply
         self.pages_read = self.refused_suites = 0
+        self.busy_until = self.silent_until = 0  # in time.monotonic()
+        self.user_level, self.switching_level = 4, 3  # administrator, operator
+        self.level = 0  # of the session
         self.start()
 
     def run(self):
@@ -58,6 +62,8 @@ class Bmc17(threading.Thread):
         self.join()
 
     def hear(self, data):
+        if time.monotonic() < self.silent_until:
+            return []
         if data[4] == 0:  # sessionless IPMI 1.5 message: the query for authentication capabilities
             out = self.command(data[14:])
             return [bytes(9) + bytes((len(out),)) + out]
@@ -81,6 +87,8 @@ class Bmc17(threading.Thread):
         if p[8:] != SUITE:
             self.refused_suites += 1
             return bytes((p[0], 0x11, 0, 0)) + self.console  # status: no matching cipher suite
+        if time.monotonic() < self.busy_until:
+            return bytes((p[0], 0x01, 0, 0)) + self.console  # status: no free session
         return bytes((p[0], 0, p[1] or 4, 0)) + self.console + struct.pack('<I', SID) + SUITE
 
     def rakp1(self, p):
@@ -91,6 +99,8 @@ class Bmc17(threading.Thread):
         )
         if p[28:] != self.user:
             return bytes((p[0], 0x0D, 0, 0)) + self.console  # status: unauthorized name
+        if p[24] & 0x0F > self.user_level:
+            return bytes((p[0], 0x0A, 0, 0)) + self.console  # status: unauthorized role
         code = mac(
             self.key,
             self.console,
@@ -136,6 +146,7 @@ class Bmc17(threading.Thread):
         if (function, number) == (6, 0x38):
             response = bytes((0, 1, 0x80, 4, 2, 0, 0, 0, 0))
         elif (function, number) == (6, 0x3B):
+            self.level = m[6]
             response = bytes((0, m[6]))
         elif (function, number) == (6, 0x54):
             records = b''.join(bytes((0xC0, n, 3, 0x44, 0x81)) for n in self.listed_suites)
@@ -143,6 +154,8 @@ class Bmc17(threading.Thread):
             self.pages_read += 1
         elif (function, number) == (0, 1):
             response = bytes((0, self.power, 0, 0))
+        elif (function, number) == (0, 2) and self.level < self.switching_level:
+            response = b'\xd4'  # insufficient privilege
         elif (function, number) == (0, 2):
             self.orders.append(m[6])
             self.power = {0: 0, 1: 1}.get(m[6], self.power)

@@ -26,11 +26,16 @@ class Cluster:
         self.node, self.status, self.quorate = 'pve2', 'running', 1
         self.config = {'name': 'n1', 'smbios1': f'base64=1,serial=dXVpZD0=,uuid={UUID}'}
         self.offline = set()
+        self.can_overrule, self.shutting_down = True, False
         self.commands, self.tasks = [], {}
         self.before_request = lambda path: None
 
-    def answer(self, method, path):
+    def answer(self, method, path, query=''):
         self.before_request(path)
+        if query == 'overrule-shutdown=1':
+            if not self.can_overrule:
+                raise Refused(400, 'Parameter verification failed.')
+            self.shutting_down = False
         if path == '/cluster/status':
             nodes = [{'type': 'node', 'name': f'pve{i}'} for i in (1, 2, 3)]
             return nodes + [{'type': 'cluster', 'name': 'lab', 'quorate': self.quorate}]
@@ -62,6 +67,8 @@ class Cluster:
 
     def run_task(self, command):
         yield {'status': 'running'}
+        while self.shutting_down:
+            yield {'status': 'running'}
         lock = self.config.get('lock')
         if not lock:
             self.status = {'stop': 'stopped', 'start': 'running'}[command]
@@ -79,7 +86,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
         try:
             if self.headers['Authorization'] != f'PVEAPIToken={TOKEN_ID}={SECRET}':
                 raise Refused(401, 'Authentication failed!')
-            data = self.server.cluster.answer(self.command, path.removeprefix('/api2/json'))
+            query = urllib.parse.urlsplit(self.path).query
+            data = self.server.cluster.answer(self.command, path.removeprefix('/api2/json'), query)
         except Refused as refusal:
             status = refusal.args
         body = json.dumps({'data': data}).encode()

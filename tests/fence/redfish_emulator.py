@@ -29,6 +29,7 @@ SESSIONS = f'{ROOT}/SessionService/Sessions'
 TASKS = f'{ROOT}/TaskService/TaskMonitors'
 USERS = {'admin': 'secret', 'watcher': 'looking'}  # only admin may switch the power
 RESET_TYPES = ['On', 'ForceOff', 'GracefulShutdown', 'ForceRestart', 'Nmi', 'PushPowerButton']
+USUAL_DELAY = 0.2  # No real BMC has switched the power by the time of the next request.
 DROP = object()  # returned in place of a reply to close the connection
 
 
@@ -91,7 +92,11 @@ class System:
         self.name, self.path = name, f'{ROOT}/Systems/{name}'
         self.uuid, self.hostname = str(uuid.uuid5(uuid.NAMESPACE_DNS, name)), f'host-{name}'
         self.power = power
-        self.delay = 0
+        self.delay = USUAL_DELAY
+        self.cached_for = 0  # seconds for which it still reports the state before a change
+        self.refuses_on_for = 0  # seconds after a power-off in which "On" gets HTTP 409
+        self.changed = None  # (time, previous state) of the last power change
+        self.has_action_info = False  # whether only a separate resource lists the reset types
         # whether it reports PoweringOff and PoweringOn during the delay
         self.shows_transition = True
         self.obeys = True
@@ -103,9 +108,15 @@ class System:
         self.commands = []  # every valid ResetType received, executed or not
         self.pending = None  # (time, state) of a power change that is not yet complete
 
+    def has_changed_within(self, seconds):
+        return self.changed and time.monotonic() < self.changed[0] + seconds
+
     def state(self):
         if self.pending and time.monotonic() >= self.pending[0]:
+            self.changed = self.pending[0], self.power
             self.power, self.pending = self.pending[1], None
+        if self.has_changed_within(self.cached_for):
+            return self.changed[1]
         if self.pending and self.shows_transition:
             return 'Powering' + self.pending[1]
         return self.power
@@ -113,6 +124,13 @@ class System:
     def switch(self, state):
         if self.obeys and not (self.pending and self.pending[1] == state):
             self.pending = time.monotonic() + self.delay, state
+
+    def restart(self):
+        pass
+
+    def action_info(self):
+        parameter = {'Name': 'ResetType', 'AllowableValues': self.reset_types}
+        return resource(f'{self.path}/ResetActionInfo', 'ActionInfo.v1_1_2', Parameters=[parameter])
 
     def reset(self, kind):
         """Executes a reset command. Returns False if the system is already in the requested power
@@ -127,6 +145,10 @@ class System:
             'GracefulShutdown': 'Off',
             'PushPowerButton': 'On' if state == 'Off' else 'Off',
         }.get(kind)
+        if wanted == 'On' and self.has_changed_within(self.refuses_on_for):
+            return False
+        if kind == 'ForceRestart':
+            self.restart()
         if wanted and wanted != state:
             self.switch(wanted)
         return wanted != state
@@ -134,6 +156,8 @@ class System:
     def resource(self):
         state = self.script.pop(0) if self.script else self.state()
         action = {'target': self.target, 'ResetType@Redfish.AllowableValues': self.reset_types}
+        if self.has_action_info:
+            action = {'target': self.target, '@Redfish.ActionInfo': f'{self.path}/ResetActionInfo'}
         return resource(
             self.path,
             'ComputerSystem.v1_13_0',
@@ -171,6 +195,9 @@ class ScriptedSystem(System):
 
     def switch(self, state):
         subprocess.run([*self.command, 'set', 'power', str(int(state == 'On'))], check=False)
+
+    def restart(self):
+        subprocess.run([*self.command, 'set', 'reset', '1'], check=False)
 
 
 def link(path):
@@ -320,6 +347,8 @@ class Bmc(socketserver.ThreadingTCPServer):
         for system in self.systems:
             if path == system.path:
                 return system.resource()
+            if path == f'{system.path}/ResetActionInfo':
+                return system.action_info()
         return {
             '/redfish': {'v1': f'{ROOT}/'},
             ROOT: resource(

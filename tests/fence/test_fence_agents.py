@@ -1112,3 +1112,38 @@ def test_script_agent_runs_force_stop_script(tmp_path):
     expect(agent('script', action='validate-all', script=path), 0)
     os.remove(path)
     expect(agent('script', action='validate-all', script=path), 1, 'No such file')
+
+
+@pytest.mark.parametrize('fault', ['busy_until', 'silent_until'])
+def test_ipmi_fallback_suite_does_not_hide_a_passing_fault(start_peer, fault):
+    """The BMC lacks the fallback suite, and cannot open a session at first."""
+    import bmc17
+
+    bmc = start_peer(bmc17.Bmc17)
+    params = with_defaults(bmc, login_timeout=2, confirm_wait=0)
+    setattr(bmc, fault, time.monotonic() + 60)
+    expect(agent('ipmi', action='status', **params), 1, 'suite 17', 'suite 3')
+    setattr(bmc, fault, time.monotonic() + 1.2)
+    expect(agent('ipmi', action='off', **params), 0, 'Powered OFF')
+    assert bmc.orders == [0]
+
+
+def test_ipmi_operator_suffices(start_peer):
+    import bmc17
+
+    bmc = start_peer(bmc17.Bmc17)
+    bmc.user_level = 3
+    params = with_defaults(bmc, confirm_wait=0)
+    expect(agent('ipmi', action='off', **params), 0, 'Powered OFF')
+    expect(agent('ipmi', action='status', **params, privlvl='administrator'), 1, 'suite 17')
+
+
+def test_ipmi_asks_for_administrator_only_if_the_bmc_insists(start_peer):
+    import bmc17
+
+    bmc = start_peer(bmc17.Bmc17)
+    bmc.switching_level = 4
+    params = with_defaults(bmc, confirm_wait=0)
+    expect(agent('ipmi', action='off', **params, privlvl='operator'), 1, 'privilege', within=PROMPT)
+    expect(agent('ipmi', action='off', **params), 0, 'Powered OFF')
+    assert bmc.orders == [0]

@@ -145,3 +145,10 @@ def test_wrong_token_is_tried_once(host, fence):
 def test_invalid_settings(cluster, fence, more, text):
     expect(fence('off', **more), 1, text)
     assert not cluster.commands
+
+
+@pytest.mark.parametrize('new_host', [True, False])
+def test_stop_overrules_a_pending_shutdown_where_the_host_can(cluster, fence, new_host):
+    cluster.can_overrule = cluster.shutting_down = new_host
+    expect(fence('off', power_timeout=EXPIRING), 0, 'Powered OFF')
+    assert cluster.commands == ['stop']

@@ -93,6 +93,7 @@ def intercept(bmc, method, reply, path=None, times=None):
 
 
 def test_actions(bmc):
+    bmc.system.delay = 0  # so that the number of requests is known
     expect(redfish(bmc, 'status'), 0, 'Status: ON')
     expect(redfish(bmc, 'monitor'), 0)
     assert expect(redfish(bmc, 'identify'), 0).out.split('\n') == [
@@ -322,7 +323,7 @@ def test_pause_between_the_confirming_readings(bmc, states, wait):
     """The agent pauses between the two readings that confirm Off. It skips the pause only after the
     BMC has reported a power transition, and never if the administrator has set confirm_wait.
     """
-    times = []
+    times, bmc.system.delay = [], 0
     intercept(bmc, 'GET', lambda _: times.append(time.monotonic()))
     bmc.system.script = states.copy()
     expect(redfish(bmc, 'off', confirm_wait=wait), 0)
@@ -419,3 +420,43 @@ def test_unanswered_command_is_not_repeated(bmc):
     ended.set()
     expect(result, 1, 'not confirmed off')
     assert len(seen) == 1
+
+
+def test_cached_power_state_delays_the_confirmation_only(bmc):
+    bmc.system.cached_for, bmc.system.shows_transition = 0.5, False
+    assert expect(redfish(bmc, 'off'), 0, 'Powered OFF').seconds > 0.5
+    assert bmc.system.commands == ['ForceOff']
+
+
+@pytest.mark.parametrize('action, words', [('off', 'power is on'), ('on', 'HTTP 409')])
+def test_failure_is_explained_within_the_deadline(bmc, action, words):
+    bmc.system.obeys = False
+    if action == 'on':
+        bmc.system.power, bmc.system.refuses_on_for = 'Off', 60
+        bmc.system.changed = time.monotonic(), 'On'
+    expect(redfish(bmc, action, deadline=3), 1, words)
+
+
+@pytest.mark.slow
+def test_device_that_answers_may_take_longer_than_the_default_timeout(bmc):
+    bmc.system.delay, bmc.system.refuses_on_for = 21, 45
+    expect(redfish(bmc, 'off', power_timeout=None), 0, 'Powered OFF')
+    bmc.system.delay = 0
+    expect(redfish(bmc, 'on', power_timeout=None), 0, 'Powered ON')
+
+
+@pytest.mark.parametrize('has_action_info', [False, True])
+def test_check_reports_state_identity_and_missing_commands(bmc, has_action_info):
+    bmc.system.has_action_info = has_action_info
+    expect(redfish(bmc, 'check'), 0, bmc.system.uuid, 'lacks=PowerCycle\n', 'Status: ON')
+    assert len(bmc.requests) == 2 + has_action_info
+    refused(bmc, 'does not offer the reset type PowerCycle', actions=['cycle'])
+    bmc.system.reset_types.remove('ForceOff')
+    refused(bmc, 'does not offer the reset type ForceOff', actions=['check', 'monitor'])
+    bmc.system.power = 'Off'
+    expect(redfish(bmc, 'check'), 2, 'Status: OFF')
+
+
+def test_unlisted_reset_type_that_is_rejected_is_not_repeated(bmc):
+    bmc.system.overrides = {'Actions': {'#ComputerSystem.Reset': {'target': bmc.system.target}}}
+    refused(bmc, 'PowerCycle', 'HTTP 400', actions=['cycle'])

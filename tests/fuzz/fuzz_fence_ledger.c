@@ -53,7 +53,7 @@ static void fuzz_identity(const char *data, size_t size)
 	fence_output_get_value(&output, &secrets, "serial", serial, sizeof serial);
 	nodes[0] = fence_identity_parse(uuid, serial, "");
 	if (!utf8_is_printable(uuid) || !utf8_is_printable(serial) ||
-	    fence_identity_match(&nodes[0], nodes, 0, &other) == FENCE_MATCH_NO)
+	    fence_identity_match(&nodes[0], true, nodes, 0, &other) == FENCE_MATCH_NO)
 		abort();
 }
 

@@ -37,6 +37,8 @@ static const char fake_agent_script[] =
 	"huge) yes 0123456789 | head -c 1000000; echo; echo the end; exit 1;;\n"
 	"meet) until [ $(grep -c off log) -ge 2 ]; do sleep 0.01; done;;\n"
 	"flood) exec yes;;\n"
+	"nocycle) [ $action != cycle ] || exit 1;;\n"
+	"slowon) sleep 0.4;;\n"
 	"signal) kill -SEGV $$;;\n"
 	"fail) echo first; echo 'ERROR: Failed: no plug'; echo; exit 1;;\n"
 	"secret) [ \"$password\" = " SECRET " ] || exit 1;;\n"
@@ -50,6 +52,7 @@ static const char fake_agent_script[] =
 	"on) echo on >$state; echo 'Success: Powered ON';;\n"
 	"monitor) ;;\n"
 	"identify) cat identity;;\n"
+	"check) cat identity; echo 'Status: ON';;\n"
 	"reboot|reset|cycle|diag) echo on >$state;;\n"
 	"status) case $mode in back) echo on >$state;;\n"
 	"slow) sleep 0.6;;\n"
@@ -516,13 +519,37 @@ LEVEL_TEST(check_runs_monitor_and_status)
 	check_read_only_action(w, FENCE_OP_CHECK, "d2:2: monitor: ‹ERROR: Failed: no plug›");
 }
 
-/* Only the "monitor" action of the Redfish agent notices a BMC that does not offer ForceOff. */
+/* Each call of the Redfish agent costs logins, which BMCs record. */
 LEVEL_TEST(check_of_redfish)
 {
 	use_agent(w, "fence_holdfast_redfish");
 	add_device(w, "ok", "1");
+	write_metadata("<action name='identify'/>");
+	w->config.fencing.devices[0].check_identity = true;
+	scratch_write("identity", "uuid=0011\nlacks=PowerCycle\n", 0600);
 	check_read_only_action(w, FENCE_OP_CHECK, NULL);
-	assert_calls("ok 1 monitor\nok 1 status\n");
+	assert_calls("ok 1 check\n");
+	assert_non_null(strstr(w->output, "UUID 0011"));
+	assert_non_null(strstr(w->output, "does not offer PowerCycle"));
+}
+
+LEVEL_TEST(missing_power_cycle_is_replaced)
+{
+	use_agent(w, "fence_holdfast_redfish");
+	add_device(w, "nocycle", "1");
+	write_metadata("<action name='cycle'/><action name='reset'/>");
+	assert_true(run_level(w, FENCE_OP_CYCLE));
+	assert_calls("nocycle 1 cycle\nnocycle 1 off\nnocycle 1 on\n");
+	w->self = 1;
+	assert_true(run_level(w, FENCE_OP_CYCLE));
+	assert_calls("nocycle 1 cycle\nnocycle 1 reset\n");
+}
+
+LEVEL_TEST(power_on_has_a_limit_of_its_own)
+{
+	add_device(w, "slowon", "1");
+	set_timeouts(w, 200);
+	assert_true(run_level(w, FENCE_OP_ON));
 }
 
 LEVEL_TEST(parameters_are_checked_by_metadata)

@@ -65,7 +65,7 @@ TEST(valid_ipmi_settings)
 
 	assert_string_equal(ipmi_settings_error("action=off\nip=10.0.0.1\n", &s), "");
 	assert_string_equal(s.host, "10.0.0.1:623");
-	assert_true(s.interface == FENCE_IPMI_LAN_2_0 && s.cipher == -1 && s.privilege == 4);
+	assert_true(s.interface == FENCE_IPMI_LAN_2_0 && s.cipher == -1 && s.privilege == 3);
 	assert_true(!s.username && !s.password && s.kg_bytes == 0);
 	assert_string_equal(
 		ipmi_settings_error(

@@ -113,7 +113,7 @@ static enum fence_match match_device_identity(const char *uuid, const char *seri
 {
 	struct fence_identity device = fence_identity_parse(uuid, serial, "");
 
-	return fence_identity_match(&device, nodes, 0, &controlled_node);
+	return fence_identity_match(&device, false, nodes, 0, &controlled_node);
 }
 
 TEST(uuid_matches_in_any_byte_order)
@@ -133,8 +133,23 @@ TEST(uuid_matches_in_any_byte_order)
 	assert_int_equal(match_device_identity("a3a2a1a0b1b0c1c0d0d1e0e1e2e3e4e5", "S-0"),
 			 FENCE_MATCH_NO);
 	assert_int_equal(controlled_node, 1);
-	assert_int_equal(match_device_identity(OTHER, "S-0"), FENCE_MATCH_NO);
+}
+
+/* Some BMCs build their UUID from a board code and their own MAC address. */
+TEST(identifier_of_no_node_is_unknown)
+{
+	const struct fence_identity guest = fence_identity_parse(OTHER, "", "");
+
+	nodes[0] = fence_identity_parse(UUID0, "S-0", "B-0");
+	nodes[1] = fence_identity_parse(UUID1, "S-1", "B-1");
+	assert_int_equal(match_device_identity("31303735002590a1b2c3000000000000", ""),
+			 FENCE_MATCH_UNKNOWN);
+	assert_int_equal(match_device_identity(OTHER, "S-0"), FENCE_MATCH_YES);
+	assert_int_equal(match_device_identity(OTHER, "S-1"), FENCE_MATCH_NO);
+	assert_int_equal(match_device_identity(OTHER, "S-7"), FENCE_MATCH_NO);
 	assert_int_equal(controlled_node, NODE_NONE);
+	assert_int_equal(fence_identity_match(&guest, true, nodes, 0, &controlled_node),
+			 FENCE_MATCH_NO);
 }
 
 TEST(serial_number_matching)
@@ -145,7 +160,7 @@ TEST(serial_number_matching)
 	assert_int_equal(match_device_identity("", "B-0"), FENCE_MATCH_YES);
 	assert_int_equal(match_device_identity("", "S-1"), FENCE_MATCH_NO);
 	assert_int_equal(controlled_node, 1);
-	assert_int_equal(match_device_identity("", "S-7"), FENCE_MATCH_NO);
+	assert_int_equal(match_device_identity("", "S-7"), FENCE_MATCH_UNKNOWN);
 	assert_int_equal(match_device_identity(OTHER, ""), FENCE_MATCH_UNKNOWN);
 }
 

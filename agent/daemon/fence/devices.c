@@ -124,6 +124,7 @@ uint8_t fence_unverified_levels(const struct fencing *fencing, uint8_t target)
  */
 static void evaluate_device_steps(const struct fence_job *job, struct fence_device *d)
 {
+	const char *missing = NULL;
 	bool seen = false, ok = true;
 
 	d->took_us = 0;
@@ -135,10 +136,15 @@ static void evaluate_device_steps(const struct fence_job *job, struct fence_devi
 			continue;
 		seen = true;
 		d->took_us += s->took_us;
-		if (ok && (s->text[0] || !s->ok))
+		if (strcmp(s->step, "commands") == 0)
+			missing = s->text;
+		else if (ok && (s->text[0] || !s->ok))
 			(void)snprintf(d->text, sizeof d->text, "%s", s->text);
 		ok = ok && s->ok;
 	}
+	if (ok && missing)
+		(void)snprintf(d->text + strlen(d->text), sizeof d->text - strlen(d->text), "; %s",
+			       missing);
 	if (!seen)
 		(void)snprintf(d->text, sizeof d->text, "%s", job->end.text);
 	d->state = seen && ok && (job->end.ok || !job->aborted) ? FENCE_DEVICE_NORMAL

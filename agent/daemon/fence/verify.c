@@ -544,6 +544,13 @@ static void describe_device_verification(const struct fencing *fencing, const st
 		(void)snprintf(ret, FENCE_TEXT,
 			       "reports power off; node %s is running on another power supply",
 			       name);
+	else if (grade == FENCE_SEEN_ON && state == FENCE_SEEN_ON &&
+		 fence_identity_is_known(&job->observed[i].identity) &&
+		 fence_identity_is_known(&fencing->identities[job->target]))
+		(void)snprintf(ret, FENCE_TEXT,
+			       "seen-on, but its identifier does not single out node %s. To prove "
+			       "the device: holdfast fence test %s --power-cycle",
+			       name, name);
 }
 
 /*
@@ -582,6 +589,17 @@ static bool add_verify_step(struct fencing *fencing, struct fence_job *job, uint
 	return step.ok;
 }
 
+static bool is_hypervisor(const struct fencing *fencing, const struct fence_job *job, uint8_t i)
+{
+	const struct config *config = fencing->ctx->config;
+	struct fence_outlet outlets[FENCE_LEVEL_DEVICES_MAX];
+	uint8_t n = config_list_fence_outlets(config, &config->nodes[job->target].fence[job->level],
+					      outlets);
+
+	return i < n && (config_fence_agent_is(outlets[i].device, "fence_holdfast_libvirt") ||
+			 config_fence_agent_is(outlets[i].device, "fence_holdfast_proxmox"));
+}
+
 void fence_verify_evaluate_job(struct fencing *fencing, struct fence_job *job)
 {
 	struct fence_level *level = &fencing->targets[job->target].levels[job->level];
@@ -596,7 +614,8 @@ void fence_verify_evaluate_job(struct fencing *fencing, struct fence_job *job)
 	for (uint8_t i = 0; i < level->evidence.n_devices; i++) {
 		readings[i].power = job->observed[i].power;
 		readings[i].match = (uint8_t)fence_identity_match(
-			&job->observed[i].identity, fencing->identities, job->target, &controls[i]);
+			&job->observed[i].identity, is_hypervisor(fencing, job, i),
+			fencing->identities, job->target, &controls[i]);
 		if (controls[i] != NODE_NONE)
 			level->controls = controls[i];
 	}
