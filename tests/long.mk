@@ -115,7 +115,7 @@ bench/clients: $(PROGRAMS) ## time until real TCP, BGP and NFS clients work agai
 bench/service: $(PROGRAMS) $(B)/test/fence_pdu ## failover of nginx with isolation, with a watchdog and under Pacemaker with sbd (root) [REPS=5] [ONLY=NAME] [PUBLISH=1]
 	$(needs) check bench-service
 	$(Q)BUILD=$(B) tests/bench/service
-	$(Q)BUILD=$(B) tests/bench/publish service
+	$(Q)BUILD=$(B) tests/bench/publish service isolation
 bench/disturbances: $(PROGRAMS) $(B)/test/fence_pdu $(if $(filter volume,$(or $(CLUSTERS),volume)),deb) ## outages from network failures, pauses, upgrades and hangs in each kind of cluster, compared with the previous release, Pacemaker and a single server (root) [CLUSTERS=NAME] [REPS=5] [ONLY=NAME] [FAULTS=...] [SERVICES=...]
 	$(needs) check stock
 	$(Q)BUILD=$(B) tests/bench/disturbances

@@ -9,13 +9,14 @@ import os
 import re
 import subprocess
 import textwrap
-import time
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PAGE = os.environ.get('PAGE', os.path.join(TOP, 'docs/benchmarks.md'))
 PLOTS = os.path.splitext(PAGE)[0]
 WRK_REPORT = os.path.join(TOP, 'tests/bench/wrk_report.lua')
 LIMITS = '### Limiting factors\n'
+# Separates the text of a section from the details that are printed, but not published.
+DETAILS = '\n\nDetails:\n\n'
 
 
 def save_results(name, figures):
@@ -44,13 +45,10 @@ def first_output_line(*command):
 
 
 def describe_machine():
-    """Returns one line with the date, the hardware and the software versions."""
-    commit = first_output_line('git', '-C', TOP, 'rev-parse', '--short=8', 'HEAD')
+    """Returns one line with the hardware and the operating system."""
     return (
-        f'{time.strftime("%-d %B %Y")}; {os.cpu_count()} processors '
-        f'({first_match("/proc/cpuinfo", r"^model name.*: (.*)$")}), '
-        f'Linux {os.uname().release}, {first_match("/etc/os-release", r"^PRETTY_NAME=.(.*).$")}, '
-        f'Holdfast {commit or "of an unknown commit"}'
+        f'{os.cpu_count()} processors ({first_match("/proc/cpuinfo", r"^model name.*: (.*)$")}), '
+        f'{first_match("/etc/os-release", r"^PRETTY_NAME=.(.*).$")}'
     )
 
 
@@ -65,6 +63,16 @@ def wrap_prose(text):
     return re.sub(r'(?m)^[^|#!\n].{100,}', lambda line: wrapper.fill(line[0]), text)
 
 
+def replace_row(cells):
+    """Replaces the row of the overview, the table before the first section, that begins with the
+    same cell. The overview also has rows that are written by hand."""
+    with open(PAGE, encoding='utf-8') as f:
+        intro, separator, sections = f.read().partition('\n## ')
+    row = f'| {" | ".join(cells)} |'
+    intro = re.sub(rf'(?m)^\| {re.escape(cells[0])} \|.*', lambda _: row, intro)
+    write(PAGE, intro + separator + sections)
+
+
 def publish(titles, title, text, plot, versions=''):
     """Replaces the section `title` of docs/benchmarks.md, or inserts it if it is new. `titles`
     lists all sections in order. `plot` is (name, SVG text).
@@ -73,6 +81,7 @@ def publish(titles, title, text, plot, versions=''):
         intro, *sections = re.split(r'^(?=## )', f.read(), flags=re.M)
     previous = next((s for s in sections if s.startswith(f'## {title}\n')), '')
     limits = previous.partition(LIMITS)[2].strip()
+    text = text.partition(DETAILS)[0]
     name, svg = plot
     os.makedirs(PLOTS, exist_ok=True)
     write(f'{PLOTS}/{name}.svg', svg)

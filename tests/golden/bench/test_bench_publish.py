@@ -15,6 +15,9 @@ from harness import TOP
 PAGE = """# Benchmarks
 Of nobody.
 
+| floating IP, link cut, fast settings | old | old | keepalived | old |
+| by hand | 1 s | 2 s | Patroni | 0.5 |
+
 ## Many nodes
 Old figures.
 
@@ -107,8 +110,8 @@ RESULTS = {
 
 
 def publish(directory, path=''):
-    """Runs the script and returns the page. With the default empty PATH, neither git nor a
-    competitor is found.
+    """Runs the script and returns the page. With the default empty PATH, no competitor is
+    found.
     """
     page = f'{directory}/benchmarks.md'
     env = dict(os.environ, BUILD=directory, PAGE=page, PUBLISH='1', PATH=path)
@@ -132,24 +135,23 @@ def test_publish_generates_page_and_plots(tmp_path):
         f.write(PAGE)
     page = publish(directory)
     heads = [line[3:] for line in page.split('\n') if line.startswith('## ')]
-    assert (
-        len(heads) == 10
-        and heads[:2] == ['Overview', 'Shortest outage']
-        and heads[-2:] == ['API server', 'Written by a person']
-    ), f'sections: {heads}'
+    assert heads[:2] == ['Outage of a floating IP', 'Idle cost'] and len(heads) == 7, heads
+    assert heads[-2:] == ['API server', 'Written by a person'], heads
     many = page.partition('## Many nodes\n')[2].partition('\n## ')[0]
     assert 'Old figures' not in page and '| 32 | 50 | 4.0 s |' in many, 'old figures have stayed'
     assert many.endswith('\n### Limiting factors\nProcessors: 12 s.\n'), 'hand-written text is gone'
-    assert ' ms | 1.22 |' in page.partition('## Shortest')[0], 'the overview is wrong'
-    assert '| ratio to keepalived |  | 1.22 |' in page, 'the ratio to keepalived is wrong'
-    assert '|  | ratio | 2.5 |' in page, 'the ratio to Node.js is wrong'
-    assert '| ratio to keepalived |  | 0.12 |' in page, 'the ratio of a pair is wrong'
+    overview = page.partition('\n## ')[0]
+    assert '| 57.5 ms | 47 ms | keepalived | 1.22 |\n| by hand | 1 s |' in overview
+    assert '| 2, 2 (and 1 failed) | 57.5 / 61 | 47 / 57 | 1.22 | 0, 60 |' in page
+    assert '| power loss, two nodes | 1, 1 | 360 / 360 | 3,000 / 3,000 | 0.12 |' in page
+    assert '| 25,000 | 10,000 | 2.5 |' in page, 'the ratio to Node.js is wrong'
+    assert 'baseline' not in page, 'the details were published'
     plots = sorted(os.listdir(f'{directory}/benchmarks'))
-    assert len(plots) == 9 and all(f'(benchmarks/{p})' in page for p in plots), f'plots: {plots}'
+    assert len(plots) == 6 and all(f'(benchmarks/{p})' in page for p in plots), f'plots: {plots}'
     drawn = [open(f'{directory}/benchmarks/{p}', encoding='utf-8').read() for p in plots]
     for p in drawn:
         assert xml.dom.minidom.parseString(p).getElementsByTagName('title'), 'a plot has no title'
-    assert 'unknown commit.\n' in page, 'a competitor that is not installed has a version'
+    assert 'Keepalived v' not in page, 'a competitor that is not installed has a version'
     assert publish(directory) == page and drawn == [
         open(f'{directory}/benchmarks/{p}', encoding='utf-8').read() for p in plots
     ], 'the same figures give another page'
