@@ -6,6 +6,7 @@ import shutil
 import subprocess
 from pathlib import Path
 
+from mkdocs.exceptions import PluginError
 from mkdocs.structure.files import File
 
 DOCS = Path(__file__).resolve().parent.parent
@@ -98,12 +99,26 @@ def on_post_build(config):
     install_search(Path(config['site_dir'], 'search'))
 
 
+def read_search_terms():
+    """Returns the further search terms of each section, by its location on the site."""
+    text = (DOCS / 'site/search-terms.txt').read_text(encoding='utf-8')
+    lines = re.findall(r'(?m)^([\w-]+)#(\S+): (.*)', text)
+    return {f'{page}.html#{anchor}': terms for page, anchor, terms in lines}
+
+
 def install_search(search):
     """Replaces the search of MkDocs, which browsers block for pages opened from a file."""
     entries = json.loads((search / 'search_index.json').read_text(encoding='utf-8'))['docs']
     titles = {entry['location']: entry['title'] for entry in entries}
+    terms = read_search_terms()
+    if unknown := sorted(terms.keys() - titles.keys()):
+        raise PluginError(f'search-terms.txt names sections that do not exist: {unknown}')
     sections = [
-        {**entry, 'page': titles[entry['location'].partition('#')[0]]}
+        {
+            **entry,
+            'page': titles[entry['location'].partition('#')[0]],
+            'terms': terms.get(entry['location'], ''),
+        }
         for entry in entries
         if '#' in entry['location'] and not UNSEARCHED.match(entry['location'])
     ]

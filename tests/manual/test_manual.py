@@ -37,6 +37,21 @@ SEARCHES = {
     'install': ['upgrade', 'rollback', 'downgrade', 'SELinux', 'AppArmor', 'uninstall', 'ports'],
     'troubleshooting': ['force quorum', 'flapping', 'duplicate IP'],
 }
+# Likewise for each question, and the section whose address begins with the given text.
+QUESTIONS = {
+    'How do I reboot a node safely?': 'maintenance.html#reboot-a-node',
+    'How do I switch over to the second machine?': 'tasks.html#move-a-group',
+    'Which ports must I open in the firewall?': 'install.html#firewall-ports',
+    'How do I get an email when a node fails?': 'monitoring.html#email',
+    'Why did my service fail over?': 'tasks.html#read-the-logs',
+    'How do I replace a dead server?': 'maintenance.html#replace-or-reinstall',
+    'How do I change the virtual IP address?': 'floating-ips.html#change-a-vip',
+    'How do I make a volume bigger?': 'volumes.html#resize-a-volume',
+    'How do I upgrade without downtime?': 'install.html#upgrade-holdfast',
+    'How do I back up the configuration?': 'backup.html#create-a-backup',
+    'Can I use only two servers?': 'two-nodes.html#two-nodes',
+    "My service won't start on the other node": 'troubleshooting.html#a-group-does-not-start',
+}
 
 
 def test_index_lists_every_page():
@@ -136,11 +151,12 @@ def test_site_is_self_contained(site):
 @pytest.mark.group('site')
 def test_search_finds_usual_terms(site):
     require_dependency('page')
-    expected = {term: page for page, terms in SEARCHES.items() for term in terms}
+    expected = {term: f'{page}.html' for page, terms in SEARCHES.items() for term in terms}
+    expected |= QUESTIONS
     results = json.loads(sh('node', f'{TOP}/tests/manual/search.mjs', str(site), *expected).stdout)
     misses = {
         term: results[term][:3]
-        for term, page in expected.items()
-        if not any(link.startswith(f'{page}.html') for link in results[term][:3])
+        for term, address in expected.items()
+        if not any(link.startswith(address) for link in results[term][:3])
     }
     assert not misses, json.dumps(misses, indent=1)
