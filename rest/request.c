@@ -210,7 +210,7 @@ static enum MHD_Result add_field_size(void *cls, enum MHD_ValueKind, const char 
 
 /*
  * Returns the decoded size of the request line and the headers, in bytes. The library's own figure
- * is wrong in version 0.9.72 (findings/microhttpd-negative-header-size.sh).
+ * is wrong in version 0.9.72 (tests/findings/microhttpd-negative-header-size.sh).
  */
 static size_t measure_head(const struct request *r)
 {

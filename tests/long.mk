@@ -1,21 +1,78 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Soak tests and benchmarks. `make soak T=NAME` runs the rule soak/NAME, and likewise `make bench`.
+# Tests in virtual machines, soak tests and benchmarks. `make lab T=NAME` runs the rule lab/NAME, and
+# likewise `make soak` and `make bench`.
 
+lab: ## run a test in virtual machines, or list them: make lab [T=NAME] (root)
 soak: ## run a soak test, or list them: make soak [T=NAME] [SHORT=1] [SEED=N] (root)
 bench: ## run a benchmark, or list them: make bench [T=NAME]
-LONG_TESTS := $(shell grep -oE '^(soak|bench)/[a-z0-9-]+' tests/long.mk)
+LONG_TESTS := $(shell grep -oE '^(lab|soak|bench)/[a-z0-9-]+' tests/long.mk)
 # $(call selected,KIND): the rule that T names, if it exists.
 selected = $(if $(word 2,$(T)),,$(filter $(1)/$(T),$(LONG_TESTS)))
+lab: $(call selected,lab)
 soak: $(call selected,soak)
 bench: $(call selected,bench)
-soak bench:
+lab soak bench:
 	@$(if $(call selected,$@),exit;) sed -n 's|^$@/\([^:]*\):.*## |\1\t|p' tests/long.mk | sort | expand -t 16; \
 	  [ -z '$(T)' ] || { echo 'make $@: T=$(T) is not one of these names' >&2; exit 64; }
-.PHONY: soak bench $(LONG_TESTS)
+.PHONY: lab soak bench $(LONG_TESTS)
+
+# ---- tests in virtual machines ----
+LAB_TESTS := $(addprefix $(B)/test/test_,bpf_prog bpf_filter netns_bpf netns_bpf_prog story_netns_bpf_coexistence netns_bpf_lifecycle)
+# $(call pytest_vm,MODULES[,MARKERS]): KEEP=1 reuses running machines and leaves them running.
+pytest_vm = $(call pytest,-v -rs --durations=0 -m "vm$(if $(2), and $(2))" $(1:%=tests/lab/test_vm_%.py))
+lab/kernel: $(PROGRAMS) deb $(LAB_TESTS) ## eBPF programs, watchdogs, DRBD and aborted journals in virtual machines (root, 25 min)
+	$(needs) check
+	$(call pytest_vm,bpf watchdog drbd bond journal)
+lab/short: deb rpm ## the packages under systemd; power cuts of virtual machines with shared disks and a replicated volume (root, 7 min)
+	$(needs) check
+	$(call pytest_vm,package failover,not slow)
+lab/failover: deb rpm ## the packages, and all faults of shared disks and volumes, with two Debian releases (root, 35 min)
+	$(needs) check
+	$(Q)packaging/make-packages $(B)/packages others || [ $$? = 77 ] # the test that needs these packages is then skipped
+	$(call pytest_vm,package failover)
+lab/replicate: deb ## stock MariaDB and Samba on real DRBD, with outages and with damaged, hung and dead disks (root, 40 min)
+	$(needs) check
+	$(call pytest_vm,volume continuity)
+lab/volume-life: deb ## stock MariaDB on real DRBD: snapshots, a full volume and the way out (root, 12 min)
+	$(needs) check
+	$(call pytest_vm,volume_life)
+lab/manual-mode: deb ## stock MariaDB on real DRBD and two machines, through power cuts, a split and blackouts (root, 7 min)
+	$(needs) check
+	$(call pytest_vm,manual_mode)
+lab/upgrade: deb ## upgrade from the previous release's packages and roll back, in virtual machines under client load (root, 10 to 30 min)
+	$(needs) check
+	$(call pytest_vm,upgrade) -rP
+lab/week: deb ## a week in the life of the README's cluster and of a single server, in virtual machines (root, 1 h)
+	$(needs) check
+	$(Q)packaging/make-packages $(B)/packages 13
+	$(call pytest_vm,week) -rP
+lab/selinux: deb ## the quick start and a replicated service in virtual machines with SELinux enforcing [POLICY=TARBALL] (root, 10 min)
+	$(needs) check
+	$(call pytest_vm,selinux)
+lab/ansible: deb ## create, reconfigure and upgrade a cluster of virtual machines with Ansible, with rolling reboots (root, 10 min)
+	$(needs) check
+	$(call pytest_vm,ansible)
+lab/release: ## install build/release on virtual machines; power cut, upgrade, rollback and purge (root, after make release; 11 min)
+	$(needs) check
+	$(call pytest_vm,release)
+lab/nfs: $(PROGRAMS) ## the NFS server with kernel clients in virtual machines [FAULTS=30] (root, 30 min)
+	$(needs) check
+	$(call pytest_vm,nfs)
+lab/setup: deb ## create a cluster on new virtual machines, then add, change and remove nodes under client load (root, 4 min)
+	$(needs) check
+	$(call pytest_vm,setup)
+lab/sites: deb ## DRBD replication between two sites of two virtual machines each, including the loss of a site (root, 8 min)
+	$(needs) check
+	$(call pytest_vm,sites)
+lab/postgres: deb ## a PostgreSQL pair in virtual machines, through power cuts [POWER_CUTS=N] (root)
+	$(needs) check
+	$(call pytest_vm,postgres)
+lab/rollback: deb ## a replica whose disk is rolled back, and a power cut that must not look like that (root)
+	$(needs) check
+	$(call pytest_vm,rollback)
 
 # ---- soak tests ----
-# Each of them needs a line in .ci/stages, unless its description contains "virtual machines". The
-# nightly run sets SHORT=1 and a new SEED.
+# Each of them needs a line in .ci/stages. The nightly run sets SHORT=1 and a new SEED.
 short = $(filter 1,$(SHORT))
 # $(call size,VARIABLE,FULL,SHORT): the value of the variable, or else its default for this form.
 size = $(or $($(1)),$(if $(short),$(3),$(2)))
@@ -64,15 +121,15 @@ soak/isolation: $(PROGRAMS) $(B)/test/fence_pdu ## faults against isolated servi
 		--only disrupt --only lose-network --only pause-node \
 		--steps $$steps --length $$steps --shorten 0 $(SEED:%=--seed %) --logs $(B)/soak-isolation
 soak/volume: deb ## a database on a replicated volume, in virtual machines with random faults [CLUSTER=readme] [FAULTS=50] [SEED=N] [SKIP=N]
-	$(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-$(if $(filter readme,$(CLUSTER)),volume,postgres) MORE="postgresql-15 thin-provisioning-tools" MACHINES=$(or $(MACHINES),3) tests/lab/soak-volume $(or $(FAULTS),50)
+	$(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-$(if $(filter readme,$(CLUSTER)),volume,postgres) MORE="postgresql-15 thin-provisioning-tools" MACHINES=$(or $(MACHINES),3) tests/lab/soak-volume $(call size,FAULTS,50,15)
 # $(call san_lab,PROGRAM): TREE=DIRECTORY tests the build in another source tree.
 san_lab = $(Q)BUILD=$(B) LAB=$(or $(LAB),/tmp/lab)-san REPS=$(REPS) tests/lab/$(1) $(TREE:%=--tree %)
 soak/san: build-shipped ## storage maintenance and faults on iSCSI with multipath and LVM, in virtual machines [ROUNDS=60] [SEED=N] [POLICY=queue] [ONLY=NAME] [TREE=DIR]
-	$(call san_lab,soak-san) $(ROUNDS:%=--rounds %) $(SEED:%=--seed %) $(POLICY:%=--policy %) $(ONLY)
+	$(call san_lab,soak-san) --rounds $(call size,ROUNDS,60,5) $(SEED:%=--seed %) $(POLICY:%=--policy %) $(ONLY)
 soak/sbd: deb ## the migration from Pacemaker with sbd, on virtual machines with one watchdog each
 	$(Q)BUILD=$(B) tests/lab/soak-sbd
 soak/commands: deb ## volume commands in a loop, on virtual machines with one processor [MINUTES=60]
-	$(Q)BUILD=$(B) tests/lab/soak-commands $(MINUTES)
+	$(Q)BUILD=$(B) tests/lab/soak-commands $(call size,MINUTES,60,10)
 
 # ---- benchmarks ----
 $(B)/test/bench_least: $(B)/obj/tests/bench/least.o

@@ -145,54 +145,10 @@ quick: ##! build, lint and test the changed parts: make quick [BASE=main]
 	$(needs) check lint
 	$(Q)BUILD=$(B) BASE=$(BASE) tests/quick
 
-LAB_TESTS := $(addprefix $(B)/test/test_,bpf_prog bpf_filter netns_bpf netns_bpf_prog story_netns_bpf_coexistence netns_bpf_lifecycle)
-# $(call pytest_vm,MODULES[,MARKERS]): KEEP=1 reuses running machines and leaves them running.
-pytest_vm = $(call pytest,-v -rs --durations=0 -m "vm$(if $(2), and $(2))" $(1:%=tests/lab/test_vm_%.py))
-check-kernel: $(PROGRAMS) deb $(LAB_TESTS) ## eBPF programs, watchdogs, DRBD and aborted journals in virtual machines (root, 25 min)
-	$(needs) check
-	$(call pytest_vm,bpf watchdog drbd bond journal)
-check-vm: deb rpm ## the packages under systemd; power cuts of virtual machines with shared disks and a replicated volume (root, 7 min)
-	$(needs) check
-	$(call pytest_vm,package failover,not slow)
-check-vm-all: deb rpm ## check-vm with all faults and two Debian releases; setup, two sites, PostgreSQL, Ansible (root, 35 to 70 min)
-	$(needs) check
-	$(Q)packaging/make-packages $(B)/packages others || [ $$? = 77 ] # the test that needs these packages is then skipped
-	$(call pytest_vm,package failover setup sites postgres ansible) -k "not (lost_site or lost_link or test_change or rolling_reboot)"
-check-replicate: deb ## stock MariaDB and Samba on real DRBD, with outages and with damaged, hung and dead disks (root, 40 min)
-	$(needs) check
-	$(call pytest_vm,volume continuity)
-check-volume-life: deb ## stock MariaDB on real DRBD: snapshots, a full volume and the way out (root, 12 min)
-	$(needs) check
-	$(call pytest_vm,volume_life)
-check-manual-mode: deb ## stock MariaDB on real DRBD and two machines, through power cuts, a split and blackouts (root, 7 min)
-	$(needs) check
-	$(call pytest_vm,manual_mode)
-check-upgrade: deb ## upgrade from the previous release's packages and roll back, in virtual machines under client load (root, 10 to 30 min)
-	$(needs) check
-	$(call pytest_vm,upgrade) -rP
-check-week: deb ## a week in the life of the README's cluster and of a single server, in virtual machines (root, 1 h)
-	$(needs) check
-	$(Q)packaging/make-packages $(B)/packages 13
-	$(call pytest_vm,week) -rP
-check-selinux: deb ## the quick start and a replicated service in virtual machines with SELinux enforcing [POLICY=TARBALL] (root, 10 min)
-	$(needs) check
-	$(call pytest_vm,selinux)
-check-ansible: deb ## create, reconfigure and upgrade a cluster of virtual machines with Ansible, with rolling reboots (root, 10 min)
-	$(needs) check
-	$(call pytest_vm,ansible)
-check-release: ## install build/release on virtual machines; power cut, upgrade, rollback and purge (root, after make release; 11 min)
-	$(needs) check
-	$(call pytest_vm,release)
-.PHONY: check-release check-selinux check-upgrade check-week
-check-nfs: $(PROGRAMS) ## the NFS server with kernel clients in virtual machines: make check-nfs [FAULTS=30] (root, 30 min)
-	$(needs) check
-	$(call pytest_vm,nfs)
-check-setup: deb ## create a cluster on new virtual machines, then add, change and remove nodes under client load (root, 4 min)
-	$(needs) check
-	$(call pytest_vm,setup)
-check-sites: deb ## DRBD replication between two sites of two virtual machines each, including the loss of a site (root, 8 min)
-	$(needs) check
-	$(call pytest_vm,sites)
+check-findings: ## check that other software still behaves as tests/findings records (root)
+	$(Q)failed=; for script in tests/findings/*.sh; do echo "== $$script"; timeout 10m $$script </dev/null || failed="$$failed $$script"; done; \
+	  for script in $$failed; do echo "FAILED $$script"; done; [ -z "$$failed" ]
+.PHONY: check-findings
 
 check-clean-install: ## make demo and make check on clean Debian 12 and 13, as root, as a user and in a container [RELEASES=13] (root)
 	$(Q)tests/clean-install $(RELEASES)
@@ -236,6 +192,5 @@ build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/ho
 build-tests: $(COMPAT_TESTS) $(B)/test/witness-pairs
 
 .PHONY: state-schema
-.PHONY: check-nfs
-.PHONY: check-apps check-rpm check-guides check-ansible check-clean-install cmocka quick check-kernel check-vm check-vm-all check-setup check-sites check-replicate check-volume-life check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume check-rest check-e2e check-all check-slow demo
+.PHONY: check-apps check-rpm check-guides check-clean-install cmocka quick check build-tests coverage check-unit check-sim sim check-model check-fuzz fuzz check-net check-fence check-volume check-rest check-e2e check-all check-slow demo
 .SECONDARY:

@@ -110,7 +110,7 @@ static int classify_command_result(const struct sg_pt_base *command, int n, int 
 /*
  * Sends PERSISTENT RESERVE IN. This does not use sg_ll_persistent_reserve_in(), because before
  * sg3_utils 1.47 that function reports success when the disk was not reached and nothing was read
- * (see findings/).
+ * (see tests/findings/).
  */
 static int send_pr_in(int fd, int service_action, uint8_t *ret)
 {

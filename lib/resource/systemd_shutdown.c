@@ -53,7 +53,7 @@ static int append_guard_properties(sd_bus_message *call, const char *unit)
 /*
  * Starts the guard. It inherits the unit's After= list, because the daemon stops the unit with
  * "ignore-dependencies", and those units then no longer wait for it
- * (findings/systemd-ignore-dependencies-works-both-ways.sh).
+ * (tests/findings/systemd-ignore-dependencies-works-both-ways.sh).
  */
 static int on_dependencies_reply(sd_bus_message *m, void *userdata, sd_bus_error *)
 {

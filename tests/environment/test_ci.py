@@ -178,10 +178,10 @@ def test_failures_are_classified(errors, violation, repeatable):
 
 
 FAKE_MAKE = '''case $* in
-check-sim | check-vm) echo "FAILED test of $1"; exit 2 ;;
+check-sim | 'lab T=short') echo "FAILED test of $*"; exit 2 ;;
 *) echo "$*" >>calls; sleep ${HANG:-0} ;;
 esac'''
-DAYS = ('Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat', 'Sun')
+DAYS = [day + week for week in '12' for day in ('Mon', 'Tue', 'Wed', 'Thu', 'Fri', 'Sat', 'Sun')]
 Stage = collections.namedtuple('Stage', 'day minutes')
 
 
@@ -212,7 +212,7 @@ def nightly(tmp_path):
         (tmp_path / name).parent.mkdir(exist_ok=True)
         (tmp_path / name).write_text(f'#!/bin/sh\n{text}\n')
         (tmp_path / name).chmod(0o755)
-    defaults = dict(PATH=f'{tmp_path}/bin:{os.environ["PATH"]}', SEED='', DAY='Sat', SINCE='')
+    defaults = dict(PATH=f'{tmp_path}/bin:{os.environ["PATH"]}', SEED='', DAY='Sat1', SINCE='')
     return lambda *stages, **more: run(tmp_path, '.ci/nightly', *stages, **{**defaults, **more})
 
 
@@ -230,25 +230,34 @@ def test_nightly_continues_and_lists_all_failures(tmp_path, nightly):
     result = nightly('--all')
     summary = result.stdout.partition('stages passed')[2]
     assert result.returncode == 1 and started_stages(result) == list(list_stages())
-    assert re.findall('FAILED test of (.*)', summary) == ['check-sim', 'check-vm']
+    assert re.findall('FAILED test of (.*)', summary) == ['check-sim', 'lab T=short']
     assert nightly('fuzz', 'lint').returncode == 0
     assert len(list(tmp_path.glob('build/nightly/*/lint.log'))) == 2
     assert nightly('fuzz', 'nothing').returncode == 64
 
 
-def test_nightly_runs_every_stage_within_a_week(nightly):
+def test_nightly_runs_every_stage_within_two_weeks(nightly):
     stages = list_stages()
     nights = [started_stages(nightly(DAY=day)) for day in DAYS]
     assert set().union(*nights) == set(stages)
     # The installation of packages and the build need the rest of the night.
     assert max(sum(stages[name].minutes for name in night) for night in nights) <= 80
     assert nightly(DAY='Monday').returncode == 64
+    assert started_stages(nightly(DAY='')) in nights
 
 
-def test_nightly_has_every_soak_test_without_virtual_machines():
-    lines = run(TOP, 'make', '-s', 'soak', 'T=', MAKEFLAGS='').stdout.splitlines()
-    expected = {f'soak-{line.split()[0]}' for line in lines if 'virtual machines' not in line}
-    assert {name for name in list_stages() if name.startswith('soak-')} == expected
+@pytest.mark.parametrize('kind, at_release', [('soak', set()), ('lab', {'week', 'release'})])
+def test_nightly_has_every_long_test(kind, at_release):
+    lines = run(TOP, 'make', '-s', kind, 'T=', MAKEFLAGS='').stdout.splitlines()
+    expected = {f'{kind}-{name}' for name in {line.split()[0] for line in lines} - at_release}
+    assert {name for name in list_stages() if name.startswith(f'{kind}-')} == expected
+
+
+def test_make_lab_has_every_module():
+    with open(f'{TOP}/tests/long.mk', encoding='utf-8') as rules:
+        named = ' '.join(re.findall(r'\t\$\(call pytest_vm,([\w ]+)', rules.read())).split()
+    modules = re.findall(r'test_vm_(\w+)\.py', ' '.join(os.listdir(f'{TOP}/tests/lab')))
+    assert set(named) == set(modules)
 
 
 @pytest.mark.slow
@@ -284,7 +293,7 @@ def test_nightly_ends_with_the_night_and_fails_the_stages_that_it_missed(nightly
     assert 'FAILED to start' in result.stdout.splitlines()[-1]
 
 
-@pytest.mark.parametrize('kind', ['soak', 'bench'])
+@pytest.mark.parametrize('kind', ['lab', 'soak', 'bench'])
 def test_make_lists_every_long_test(kind):
     with open(f'{TOP}/tests/long.mk', encoding='utf-8') as rules:
         names = set(re.findall(rf'^{kind}/([\w-]+)', rules.read(), re.M))

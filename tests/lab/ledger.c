@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * The service that check-vm and the benchmarks run. It is written in C because the VMs need most of
+ * The service that the lab and the benchmarks run. It is written in C because the VMs need most of
  * a second to start Python, which would count as downtime.
  *
  * Usage: ledger DIR ADDRESS [MS]

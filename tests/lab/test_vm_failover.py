@@ -9,7 +9,7 @@ from vm_service import Client, lab, packages
 
 pytestmark = [pytest.mark.vm, pytest.mark.root, pytest.mark.timeout(1800)]
 
-SHORT = ('power', 'volume-power')  # the cases that `make check-vm` runs
+SHORT = ('power', 'volume-power')  # the cases that `make lab T=short` runs
 
 
 @pytest.fixture(scope='module')

@@ -123,9 +123,9 @@ def test_finding_in_header_of_new_directory(repository):
 @pytest.mark.parametrize(
     'tool, name, text, code',
     [
-        ('flake8', 'findings/a.py', 'import os\n', 'F401'),
+        ('flake8', 'tests/findings/a.py', 'import os\n', 'F401'),
         ('flake8', 'packaging/a', '#!/usr/bin/python3\nprint(missing)\n', 'F821'),
-        ('shellcheck', 'findings/a.sh', '# shellcheck shell=sh\nrm $1\n', 'SC2086'),
+        ('shellcheck', 'tests/findings/a.sh', '# shellcheck shell=sh\nrm $1\n', 'SC2086'),
         ('shellcheck', 'packaging/a', '#!/bin/bash\nrm $1\n', 'SC2086'),
     ],
     ids=['python-extension', 'python-shebang', 'shell-extension', 'shell-shebang'],

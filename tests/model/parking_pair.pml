@@ -130,7 +130,7 @@ inline acquire_lock(i)
 	holder = i; accepted[i] = (ALONE(i) -> 0 : accepted[i]); printf("%d has the lock\n", i)
 }
 
-/* Spin rejects NEXT() as an argument (findings/spin-rejects-conditional-inline-argument.sh). */
+/* Spin rejects NEXT() as an argument (tests/findings/spin-rejects-conditional-inline-argument.sh). */
 #define WRITE(i,owner,text) version[i] = NEXT(i); set_record(i, version[i], owner); printf(text, i)
 #define KEEP_OWNER(i)	    WRITE(i, true, "%d keeps the owner\n")
 #define CLEAR_OWNER(i)	    WRITE(i, false, "%d clears the owner\n")

@@ -54,7 +54,7 @@ const char *tests_program_path(void)
 static CMFixtureFunction group_teardown;
 static bool group_teardown_failed;
 
-/* cmocka does not count this failure (findings/cmocka-ignores-failed-group-teardown.sh). */
+/* cmocka does not count this failure (tests/findings/cmocka-ignores-failed-group-teardown.sh). */
 static int run_group_teardown(void **state)
 {
 	group_teardown_failed = true; /* A failed assertion does not return. */

@@ -241,7 +241,7 @@ STACKED_DEVICE_TEST(bridge_with_address, "address 02:00:00:00:00:99 type bridge"
 		    "ip link set left master over")
 STACKED_DEVICE_TEST(macvlan, "link left type macvlan mode bridge", "true")
 /*
- * The VLAN and bond tests need kernel modules, so `make check-kernel` runs them on Debian's kernel.
+ * The VLAN and bond tests need kernel modules, so `make lab T=kernel` runs them on Debian's kernel.
  */
 /* pytest: vm */
 STACKED_DEVICE_TEST(vlan, "link left type vlan id 5", "true")

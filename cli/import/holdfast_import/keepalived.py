@@ -586,7 +586,7 @@ class Keepalived:
         elif instance.priority == OWNER_PRIORITY or (kind == 'track_script' and not weighted):
             return None
         else:
-            # See findings/keepalived-applies-ignored-weight.sh.
+            # See tests/findings/keepalived-applies-ignored-weight.sh.
             if kind == 'track_interface' and not weighted:
                 text = (
                     'keepalived logs that this weight is ignored in a sync group, but actually '
