@@ -270,7 +270,7 @@ SOURCES  := $(wildcard $(foreach d,$(MODULES) disk hb include include/ipc,$(d)/*
 $(patsubst %.c,$(B)/obj/%.o,$(shell grep -l HOLDFAST_VERSION $(filter %.c,$(SOURCES)) /dev/null)) \
   $(B)/obj/agent/work_form.c: packaging/project.mk
 lint: ## run static analysis on changed files: make lint [QUICK=1] [FULL=1] [BASE=commit] [DEEP=1]
-	$(needs) lint
+	$(needs) lint javascript || [ $$? = 75 ] # lint then reports the missing tools
 	$(Q)tests/lint/run $(if $(filter 1,$(QUICK)),--quick) $(if $(filter 1,$(FULL)),--full) $(if $(filter 1,$(DEEP)),--deep) $(if $(BASE),--base '$(BASE)')
 docs: ##! build the searchable manual into build/docs
 	$(needs) docs

@@ -10,7 +10,7 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - {image: 'debian:12', script: .ci/run}
+          - {image: 'gcc:16', script: .ci/run}  # Debian with GCC 16 in /usr/local
           - {image: 'almalinux:9', script: .ci/rhel}
           - {image: 'almalinux:10', script: .ci/rhel}
     runs-on: ubuntu-latest
@@ -23,4 +23,6 @@ jobs:
       - name: Install git and make
         run: dnf -y install git-core make || { apt-get update && apt-get install -y git make ca-certificates; }
       - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with: {node-version: 26}
       - run: ${{ matrix.script }}

@@ -14,6 +14,7 @@ import pytest
 import lint_cache
 import lint_cleanup
 from harness import TOP
+from lint_types import NODE_MODULES
 
 PROLOGUE = '#include "lib/util/cleanup.h"\n'
 
@@ -434,3 +435,34 @@ def test_mutant_must_apply_to_the_source(repository):
     for source in ('if (b > a)\n\twait();\n', 'if (a < b)\n\twait();\nwait();\n'):
         repository.write('lib/a.c', source)
         assert '1-bound.mutant' in repository.lint('mutants', '--quick', fails=True)
+
+
+UNTYPED_PYTHON = 'def twice(n):\n    return 2 * n\n'
+MISTYPED_JAVASCRIPT = 'export const length = (1).length;\n'
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    'check, name, text, code, exempt',
+    [
+        ('mypy', 'cli/a.py', UNTYPED_PYTHON, 'no-untyped-def', 'docs/site/hooks.py'),
+        ('mypy', 'cli/a', f'#!/usr/bin/python3\n{UNTYPED_PYTHON}', 'no-untyped-def', 'tests/a.py'),
+        ('eslint', 'tests/a.mjs', 'missing();\n', 'no-undef', 'rest/page/main.js'),
+        ('tsc', 'rest/a.js', MISTYPED_JAVASCRIPT, 'TS2339', 'tests/a.js'),
+    ],
+    ids=['python', 'python-shebang', 'eslint', 'tsc'],
+)
+def test_only_new_files_are_checked(repository, check, name, text, code, exempt):
+    require('mypy' if check == 'mypy' else f'{NODE_MODULES}/.bin/{check}')
+    repository.write(exempt, text)
+    repository.lint(check)
+    repository.write(name, text)
+    assert code in repository.lint(check, fails=True)
+
+
+@pytest.mark.slow
+def test_new_javascript_may_import_an_exempt_file(repository):
+    require(f'{NODE_MODULES}/.bin/tsc')
+    repository.write('rest/page/dom.js', MISTYPED_JAVASCRIPT)
+    repository.write('rest/page/a.js', "export {length} from './dom.js';\n")
+    repository.lint('tsc')
