@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Rejects deprecated terms in comments, identifiers, messages and Markdown. See docs/glossary.md.
+"""Rejects deprecated terms in comments, identifiers, messages and Markdown. See the glossaries.
 
 String literals, which include messages and JSON keys, are checked only in the product's C code.
 Exempt are quotations, code spans, options and file names in a comment or document, because they

@@ -229,7 +229,7 @@ TEST(manual_examples_load)
 {
 	char *two_nodes = read_page(TWO_NODES);
 
-	assert_int_equal(load_examples(PAGE, strstr(page, "\n.SH QUORUM DISK\n"), ""), 7);
+	assert_int_equal(load_examples(PAGE, strstr(page, "\n.SH FENCING\n"), ""), 3);
 	assert_int_equal(load_examples(TWO_NODES, two_nodes, "cluster = "), 1);
 	free(two_nodes);
 }
