@@ -241,7 +241,9 @@ enum event_id {
 	EVENT_STANDBY_MATCHES = 483,
 	EVENT_DATA_UNPROTECTED = 487, /* A service stores data outside its disks (G16d). */
 	EVENT_DATA_UNPROTECTED_ENDED = 488,
-	EVENT_CACHE_ASSUMED = 489, /* It writes files that only look like a cache or a log. */
+	EVENT_CACHE_ASSUMED = 489,  /* It writes files that only look like a cache or a log. */
+	EVENT_WRITES_AT_RISK = 490, /* Settings lose acknowledged writes (G16e). */
+	EVENT_WRITES_AT_RISK_ENDED = 491,
 	/* 5xx: commands and configuration */
 	EVENT_REQUEST_RECEIVED = 500,
 	EVENT_REQUEST_ANSWERED = 501,

@@ -273,7 +273,11 @@ static void collect_group_health(const struct request_context *req, uint16_t g)
 	for (size_t i = 0; i < STANDBY_DIFFERENCES_MAX; i++) {
 		const struct standby_difference *d = &req->shm->differences[i];
 
-		if (*d->text && d->node < NODES_MAX && strcmp(d->group, config->name) == 0)
+		if (!*d->text || d->node >= NODES_MAX || strcmp(d->group, config->name) != 0)
+			continue;
+		if (d->topic == STANDBY_RISK)
+			fact->risk = d->text;
+		else
 			fact->difference[d->node] = d->text;
 	}
 	fact->leak_text = health_input_prereq_message(req, g, PREREQ_MESSAGE_LEAK);

@@ -5,6 +5,7 @@
  */
 #include "cli/service/service.h"
 #include "cli/text.h"
+#include "include/status.h"
 
 #include <fnmatch.h>
 
@@ -172,6 +173,30 @@ void service_check_durability(struct service *s)
 	cli_fail_exit(s->cli, CLI_FAILED, "DataLoss",
 		      "nothing was changed, because a takeover could lose data of %s. %s", s->unit,
 		      describe_way_out(s, mandatory));
+}
+
+void service_record_accepted_risks(const struct service *s)
+{
+	const char *node;
+
+	if (!json_array_size(s->risks))
+		return;
+	each_item (entry, s->resolved.units)
+		each_string (node, s->plan.nodes)
+			(void)service_try_step(s, node, entry->unit, "accept-risks", NULL);
+}
+
+void service_print_unsafe_settings(struct cli *cli, const json_t *group, const char *unit,
+				   FILE *out)
+{
+	struct service s = service_new(cli);
+
+	s.running_on = field_get_string(group, "current");
+	s.plan.nodes = json_object_get(group, "nodes");
+	(void)add_risks_of_settings(&s, unit);
+	print_risks(&s, out);
+	/* A standby with other settings may not understand the owner's files. */
+	text_printf(out, "Run the commands above as root, first on %s.\n", s.running_on);
 }
 
 void service_print_accepted_risks(const struct service *s, FILE *out)

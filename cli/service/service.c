@@ -362,6 +362,7 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 	if (s.arbiter_text)
 		enter_manual_mode(&s);
 	service_carry_out_plan(&s);
+	service_record_accepted_risks(&s);
 	service_print_untested_start(&s, out);
 	if (cli->json)
 		return print_json_result(&s, describe_addition(&s, s.node), true);

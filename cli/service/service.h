@@ -201,6 +201,11 @@ void service_check_disk(struct service *s);
 
 /* Exits if a takeover could lose acknowledged writes, unless that is accepted. Sets s->risks. */
 void service_check_durability(struct service *s);
+/* Keeps the later checks of the standbys from reporting the accepted settings. */
+void service_record_accepted_risks(const struct service *s);
+/* Prints the corrections for a unit that already runs in `group`, which is from the status. */
+void service_print_unsafe_settings(struct cli *cli, const json_t *group, const char *unit,
+				   FILE *out);
 void service_print_accepted_risks(const struct service *s, FILE *out);
 
 /* ---- limits.c ---- */

@@ -181,13 +181,14 @@ static void accept_findings(struct survey *v, const json_t *report)
 
 /* `newer_node` is a standby that has a newer file than the owner, or NULL. */
 static void print_remedies(const struct survey *v, const char *name, const char *newer_node,
-			   FILE *out)
+			   bool offers_copy, FILE *out)
 {
 	if (newer_node)
 		text_printf(out, "To copy the files from %s: holdfast service sync %s --from %s\n",
 			    newer_node, name, newer_node);
-	text_printf(out, "To copy the files from %s: holdfast service sync %s%s\n", v->source, name,
-		    newer_node ? " --replace-newer" : "");
+	if (offers_copy)
+		text_printf(out, "To copy the files from %s: holdfast service sync %s%s\n",
+			    v->source, name, newer_node ? " --replace-newer" : "");
 	text_printf(out, "To keep things as they are: holdfast service check %s --accept\n", name);
 }
 
@@ -213,8 +214,9 @@ enum cli_exit cli_service_check(struct cli *cli, const struct cli_args *args)
 	json_t *all = json_array(), *report;
 	FILE *out = cli_progress_stream(cli);
 	const json_t *finding;
-	const char *newer_node = NULL;
-	size_t i, open = 0;
+	json_auto_t *unsafe_units = json_object();
+	const char *newer_node = NULL, *unit;
+	size_t i, open = 0, risks = 0;
 
 	json_array_foreach (v.reports, i, report) {
 		field_each (finding, report, "findings") {
@@ -229,11 +231,20 @@ enum cli_exit cli_service_check(struct cli *cli, const struct cli_args *args)
 						json_object_get(finding, "acceptance_id")
 							?: json_object_get(finding, "id"));
 			open++;
+			if (field_equals(finding, "kind", "risk")) {
+				risks++;
+				(void)json_object_set_new(unsafe_units,
+							  field_get_string(report, "unit"),
+							  json_true());
+			}
 			if (field_get_bool(finding, "newer") &&
 			    !has_failed_rehearsal(&v, field_get_string(report, "node")))
 				newer_node = field_get_string(report, "node");
 		}
 	}
+	each_string (unit, v.units)
+		if (json_object_get(unsafe_units, unit))
+			service_print_unsafe_settings(cli, v.group, unit, out);
 	fflush(out);
 	if (open && cli_has_option(args, "accept")) {
 		confirm_unless_yes(cli, args, "Accept these findings");
@@ -247,7 +258,7 @@ enum cli_exit cli_service_check(struct cli *cli, const struct cli_args *args)
 						    field_get_string(v.group, "current"),
 						    "findings", all, "complete", !v.unchecked));
 	else if (open)
-		print_remedies(&v, args->arg[0], newer_node, out);
+		print_remedies(&v, args->arg[0], newer_node, open > risks, out);
 	else if (!v.unchecked)
 		text_printf(out, "The standbys of %s have no unaccepted findings.\n", args->arg[0]);
 	return open || v.unchecked ? CLI_FAILED : CLI_OK;

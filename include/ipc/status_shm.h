@@ -147,10 +147,17 @@ struct prereq_message {
 	char text[EVENT_TEXT_SIZE]; /* the message, or "" if this entry is unused */
 };
 
-/* How a standby differs from the owner of a group (G16c). A name outlasts a reload. */
+enum standby_topic {
+	STANDBY_DIFFERENCE, /* from the owner (G16c) */
+	STANDBY_RISK,	    /* to acknowledged writes (G16e) */
+	STANDBY_TOPIC_COUNT_,
+};
+
+/* What a standby has found for a group. A name outlasts a reload. */
 struct standby_difference {
 	char group[NAME_SIZE];
 	uint8_t node;
+	uint8_t topic;		    /* enum standby_topic */
 	char text[EVENT_TEXT_SIZE]; /* "" if this entry is unused */
 };
 #define STANDBY_DIFFERENCES_MAX 64

@@ -610,6 +610,10 @@ static const struct event_info catalogue[] = {
 	{EVENT_CACHE_ASSUMED, EVENT_NOTICE, "cache-assumed", {NULL},
 	 "resource {resource} writes files on {node} that stay behind in a move, and are taken for "
 	 "a cache or a log{text}"},
+	{EVENT_WRITES_AT_RISK, EVENT_WARNING, "writes-at-risk", {NULL},
+	 "{node} has found that a takeover of group {group} is unsafe{text}"},
+	{EVENT_WRITES_AT_RISK_ENDED, EVENT_NOTICE, "writes-at-risk-ended", {NULL},
+	 "{node} no longer reports unsafe settings in group {group}{text}"},
 	{EVENT_REQUEST_RECEIVED, EVENT_NOTICE, "request-received",
 	 {"request kind", "request number",
 	  "index of the resource or monitor, timeout multiplier, or configuration hash",

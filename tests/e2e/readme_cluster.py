@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The README's cluster: two nodes and a witness that `setup` and `join` have configured."""
 from lib import sh
-from machines import Machines
+from machines import Machines, StockMachines
 
 
 class ReadmeCluster(Machines):
@@ -39,3 +39,16 @@ class ReadmeCluster(Machines):
         state = '0' if blocked else '3'
         sh('bridge', '-n', self.ns('sw'), 'link', 'set', 'dev', f'p{node}-m', 'state', state)
         super().block(node, blocked)
+
+
+class StockReadmeCluster(ReadmeCluster, StockMachines):
+    def install_postfix(self):
+        """The nodes relay to the witness's machine, which has the mailboxes of n3.test."""
+        self.apt_install('postfix')
+        for node in self.daemons:
+            self.run(node, 'postconf relayhost=[10.0.0.3]; systemctl restart postfix')
+        self.run('n3', 'postconf mydestination=n3.test alias_maps=; systemctl restart postfix')
+
+    def read_mail(self):
+        mailbox = self.path('n3', '/var/mail/root')
+        return mailbox.read_text() if mailbox.exists() else ''

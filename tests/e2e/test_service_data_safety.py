@@ -18,6 +18,7 @@ REDIS = 'redis-cli -h 10.0.0.100 -a word --no-auth-warning'
 REDIS_UNIT = """Type=notify
 User=redis
 ExecStart=/usr/bin/redis-server /etc/redis/redis.conf --supervised systemd"""
+ADD_REDIS = f'{ADD.replace("app", "redis")} --yes --disk {DISK} --from n1'
 UNRESERVED_GROUP = f"""groups = ( {{ name = "old"; resources = (
   {{ type = "disk"; name = "data"; device = "{DISK}"; mount_point = "/srv/old"; }} ); }},"""
 
@@ -109,10 +110,7 @@ def test_unknown_application_keeps_what_it_has_not_synced(use_cluster):
     c.wait_for(HOSTS[owner == 'n1'], 'grep saved /srv/more/file')
 
 
-def test_redis_keeps_every_acknowledged_write(use_cluster):
-    require_dependency('databases')
-    c = boot(use_cluster).create_cluster(CLUSTER)
-    c.emulate_reservations()
+def install_redis(c):
     c.write_on_hosts('/etc/redis/redis.conf', 'dir /var/lib/redis\nrequirepass word\n')
     c.install_unit(REDIS_UNIT, 'redis-server')
     c.on_hosts(
@@ -120,7 +118,21 @@ def test_redis_keeps_every_acknowledged_write(use_cluster):
         'chown -R redis /etc/redis; systemctl start redis-server'
     )
     c.run('n1', 'redis-cli -a word set first 1')
-    add = f'{ADD.replace("app", "redis")} --yes --disk {DISK} --from n1'
+
+
+def wait_for_risk(c):
+    def is_reported():
+        return 'writes-at-risk' in [p['code'] for p in c.status('n3')['verdict']['problems']]
+
+    c.wait('the next check of the standby', is_reported, limit=90)
+
+
+def test_redis_keeps_every_acknowledged_write(use_cluster):
+    require_dependency('databases')
+    c = boot(use_cluster).create_cluster(CLUSTER)
+    c.emulate_reservations()
+    install_redis(c)
+    add = ADD_REDIS
     refusal = c.run('n1', add, status=1)
     print(refusal)
     result = json.loads(c.run('n1', f'{add} --json 2>/dev/null', status=1))
@@ -135,3 +147,32 @@ def test_redis_keeps_every_acknowledged_write(use_cluster):
     c.wait_group('n3', 'redis', current=[HOSTS[owner == 'n1']])
     stored = c.wait_for('client', f'{REDIS} dbsize | grep -o "[0-9]*$"')
     assert (int(written), int(stored)) == (500, 501)
+
+
+def test_settings_that_lose_writes_are_found_later(use_cluster):
+    require_dependency('databases')
+    c = boot(use_cluster).create_cluster(CLUSTER)
+    c.emulate_reservations()
+    install_redis(c)
+    c.run('n1', f'{ADD_REDIS} --accept-data-loss')
+    c.run('n1', 'holdfast service check redis')
+
+    # The remedies also work for a service that is in use. They are run in the printed order.
+    c.on_hosts('rm /var/lib/holdfast/accepted-*')
+    wait_for_risk(c)
+    owner = c.group('n3', 'redis')['current']
+    standby = HOSTS[owner == 'n1']
+    c.run('client', f'{REDIS} set second 2')
+    output = c.run('n1', 'holdfast service check redis', status=1)
+    assert f'first on {owner}' in output
+    for node in owner, standby:
+        c.run(node, re.search(r'(?m)^    (.*)', output)[1])
+    c.run('n1', 'holdfast service check redis')
+    c.wait_healthy()
+    c.run('n1', f'holdfast group move redis {standby} --wait')
+    assert c.run('client', f'{REDIS} dbsize').split()[-1] == '2'
+
+    c.run(standby, 'echo appendfsync no >>/etc/redis/redis.conf')  # only on the new owner
+    wait_for_risk(c)
+    c.run('n1', 'holdfast service check redis --accept --yes')
+    c.wait_healthy()

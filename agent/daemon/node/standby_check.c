@@ -25,6 +25,14 @@
 #define CHECK_TIMEOUT_US    (120 * USEC_PER_SEC)
 #define OUTPUT_MAX	    1024
 
+static const struct {
+	const char *key; /* in the output of the step */
+	uint16_t begins, ends;
+} topics[STANDBY_TOPIC_COUNT_] = {
+	[STANDBY_DIFFERENCE] = {"difference", EVENT_STANDBY_DIFFERS, EVENT_STANDBY_MATCHES},
+	[STANDBY_RISK] = {"risk", EVENT_WRITES_AT_RISK, EVENT_WRITES_AT_RISK_ENDED},
+};
+
 /* Returns the node on which the group is online, or NODE_NONE. */
 static uint8_t find_owner(const struct daemon_context *ctx, uint16_t group)
 {
@@ -62,6 +70,7 @@ static json_t *describe_resource(const struct daemon_context *ctx, uint16_t inde
 	json_auto_t *compared = json_array(), *local = json_array();
 	uint8_t owner = find_owner(ctx, r->group);
 	char text[INET6_ADDRSTRLEN];
+	bool has_storage = false;
 
 	if (!mounts)
 		return NULL;
@@ -70,6 +79,7 @@ static json_t *describe_resource(const struct daemon_context *ctx, uint16_t inde
 
 		if (mounts->path[i])
 			(void)json_array_append_new(points, json_string(mounts->path[i]));
+		has_storage |= mounts->path[i] && other->group == r->group;
 		if (get_service_unit(other))
 			(void)json_array_append_new(units, json_string(get_service_unit(other)));
 		if (other->fip && other->group == r->group &&
@@ -82,13 +92,14 @@ static json_t *describe_resource(const struct daemon_context *ctx, uint16_t inde
 	for (char *const *path = systemd_get_compared_paths(r); path && *path; path++)
 		(void)json_array_append_new(compared, json_string(*path));
 	return json_pack(
-		"{s:O, s:O, s:s?, s:s, s:s, s:s, s:s?, s:O, s:O, s:O, s:b, s:b}", "compared_paths",
-		compared, "local_directories", local, "owner",
+		"{s:O, s:O, s:s?, s:s, s:s, s:s, s:s?, s:O, s:O, s:O, s:b, s:b, s:b}",
+		"compared_paths", compared, "local_directories", local, "owner",
 		owner == NODE_NONE || owner == ctx->self ? NULL : config->nodes[owner].name,
 		"socket", config->socket_path, "run_directory", config->run_directory,
 		"state_directory", config->state_directory, "key_file", config->key_file,
 		"mount_points", points, "addresses", addresses, "units", units, "clone",
-		r->everywhere, "provided",
+		r->everywhere, "has_storage", has_storage && !r->everywhere && !r->local_data,
+		"provided",
 		prereq_may_be_provided(config, index) || config->groups[r->group].n_start_after);
 }
 
@@ -103,12 +114,14 @@ json_t *standby_check_describe_unit(const struct daemon_context *ctx, const char
 /* ---- the differences of all nodes ---- */
 
 static struct standby_difference *find_difference(struct standby_check *check, const char *group,
-						  uint8_t node)
+						  uint8_t node, uint8_t topic)
 {
 	for (size_t i = 0; i < STANDBY_DIFFERENCES_MAX; i++) {
 		struct standby_difference *d = &check->differences[i];
 
-		if (group ? *d->text && d->node == node && strcmp(d->group, group) == 0 : !*d->text)
+		if (group ? *d->text && d->node == node && d->topic == topic &&
+				    strcmp(d->group, group) == 0
+			  : !*d->text)
 			return d;
 	}
 	return NULL;
@@ -118,39 +131,42 @@ void standby_check_apply_event(struct standby_check *check, const struct event *
 {
 	const struct config *config = check->ctx->config;
 	struct standby_difference *d;
+	uint8_t topic = 0;
 
 	if (event->id == EVENT_AGENT_STARTED || event->id == EVENT_AGENT_RESUMED)
 		for (d = check->differences; d < check->differences + STANDBY_DIFFERENCES_MAX; d++)
 			if (d->node == event->origin)
 				*d->text = '\0';
-	if ((event->id != EVENT_STANDBY_DIFFERS && event->id != EVENT_STANDBY_MATCHES) ||
-	    event->group >= config->n_groups)
+	while (topic < STANDBY_TOPIC_COUNT_ && event->id != topics[topic].begins &&
+	       event->id != topics[topic].ends)
+		topic++;
+	if (topic == STANDBY_TOPIC_COUNT_ || event->group >= config->n_groups)
 		return;
-	d = find_difference(check, config->groups[event->group].name, event->origin)
-		    ?: find_difference(check, NULL, 0);
+	d = find_difference(check, config->groups[event->group].name, event->origin, topic)
+		    ?: find_difference(check, NULL, 0, 0);
 	if (!d)
 		return;
-	*d = (struct standby_difference){.node = event->origin};
+	*d = (struct standby_difference){.node = event->origin, .topic = topic};
 	(void)snprintf(d->group, sizeof d->group, "%s", config->groups[event->group].name);
-	if (event->id == EVENT_STANDBY_DIFFERS)
+	if (event->id == topics[topic].begins)
 		memcpy(d->text, event->text, sizeof d->text);
 }
 
-static void report_difference(struct standby_check *check, uint16_t group)
+static void report_topic(struct standby_check *check, uint16_t group, uint8_t topic)
 {
 	struct daemon_context *ctx = check->ctx;
 	const struct standby_difference *known =
-		find_difference(check, ctx->config->groups[group].name, ctx->self);
+		find_difference(check, ctx->config->groups[group].name, ctx->self, topic);
 	const char *text = "";
 	struct event event;
 
 	for (uint16_t i = 0; i < ctx->config->n_resources && !*text; i++)
 		if (ctx->config->resources[i].group == group)
-			text = check->results[i].difference;
+			text = check->results[i].found[topic];
 	/* An event that finds no free entry would be repeated for ever. */
-	if (known ? strcmp(known->text, text) == 0 : !*text || !find_difference(check, NULL, 0))
+	if (known ? strcmp(known->text, text) == 0 : !*text || !find_difference(check, NULL, 0, 0))
 		return;
-	event = context_make_event(ctx, *text ? EVENT_STANDBY_DIFFERS : EVENT_STANDBY_MATCHES);
+	event = context_make_event(ctx, *text ? topics[topic].begins : topics[topic].ends);
 	event.group = group;
 	(void)snprintf(event.text, sizeof event.text, "%s", text);
 	ctx->log_event(ctx, &event);
@@ -172,14 +188,17 @@ static bool update_finding(char text[static EVENT_TEXT_SIZE], bool *seen, const 
 	return is_first;
 }
 
-/* A finding of NULL is unknown, and leaves the earlier one in place. */
-static void record_result(struct standby_result *result, const char *failure,
-			  const char *difference)
+/* A finding that is NULL or missing is unknown, and leaves the earlier one in place. */
+static void record_result(struct standby_result *result, const char *failure, const json_t *found)
 {
 	bool confirm = failure && update_finding(result->failure, &result->saw_failure, failure);
 
-	if (difference)
-		confirm |= update_finding(result->difference, &result->saw_difference, difference);
+	for (size_t t = 0; t < STANDBY_TOPIC_COUNT_; t++) {
+		const char *text = json_string_value(json_object_get(found, topics[t].key));
+
+		if (text)
+			confirm |= update_finding(result->found[t], &result->saw[t], text);
+	}
 	result->due = ha_time_add(clock_boottime(), confirm ? CONFIRM_US : INTERVAL_US);
 }
 
@@ -218,10 +237,11 @@ static void on_check_done(uint32_t, const struct proc_result *end, void *userdat
 		/* An old failure must not outlast the means to check it. */
 		(void)snprintf(text, sizeof text, "cannot check it: %s",
 			       reply ? field_get_string(reply, "failure") : end->text);
-		record_result(result, "", text);
+		json_auto_t *found = json_pack("{s:o}", "difference", status_string_to_json(text));
+
+		record_result(result, "", found);
 	} else {
-		record_result(result, json_string_value(json_object_get(reply, "obstacle")),
-			      json_string_value(json_object_get(reply, "difference")));
+		record_result(result, json_string_value(json_object_get(reply, "obstacle")), reply);
 	}
 	check->unreported = true;
 }
@@ -297,7 +317,8 @@ static bool is_due(struct standby_result *result, ha_time now)
 /* Findings last while a group has no owner, and end when this node is no longer its standby. */
 static void forget_result(struct standby_check *check, uint16_t index)
 {
-	check->unreported |= *check->results[index].difference != '\0';
+	for (size_t t = 0; t < STANDBY_TOPIC_COUNT_; t++)
+		check->unreported |= *check->results[index].found[t] != '\0';
 	check->outdated |= check->resource == index;
 	check->results[index] = (struct standby_result){0};
 }
@@ -326,7 +347,8 @@ void standby_check_start_if_due(struct standby_check *check, ha_time now)
 			next = i;
 	}
 	for (uint16_t g = 0; check->unreported && g < config->n_groups; g++)
-		report_difference(check, g);
+		for (uint8_t t = 0; t < STANDBY_TOPIC_COUNT_; t++)
+			report_topic(check, g, t);
 	check->unreported = false;
 	if (check->job || !ha_time_reached(check->idle_until, now))
 		return;

@@ -15,9 +15,9 @@
 /* The texts are "" if there is no such finding. */
 struct standby_result {
 	char resource[NAME_SIZE];
-	char failure[EVENT_TEXT_SIZE], difference[EVENT_TEXT_SIZE];
-	bool saw_failure, saw_difference; /* in the last check, even if not yet confirmed */
-	ha_time due;			  /* zero: not scheduled yet */
+	char failure[EVENT_TEXT_SIZE], found[STANDBY_TOPIC_COUNT_][EVENT_TEXT_SIZE];
+	bool saw_failure, saw[STANDBY_TOPIC_COUNT_]; /* in the last check, even if unconfirmed */
+	ha_time due;				     /* zero: not scheduled yet */
 };
 
 /* All fields but `ctx` start as zero. */

@@ -186,6 +186,7 @@ struct health_group {
 	/* Each node's message about its unmet prerequisite; NULL if unknown. */
 	const char *prereq_text[NODES_MAX];
 	const char *difference[NODES_MAX]; /* How each standby differs from the owner, or NULL. */
+	const char *risk;		   /* A standby's finding about lost writes, or NULL. */
 	const char *failure;	    /* Reason for the group's last failure; NULL if unknown. */
 	bool local_data;	    /* A resource has the key local_data. */
 	bool best_effort_isolation; /* A resource has that key, so a leak only prevents parking. */

@@ -58,6 +58,7 @@ PROBLEM(GUEST_UNDECLARED, "guest-undeclared", "group", DEGRADED, .local = true, 
 PROBLEM(LOCAL_DATA, "local-data", "group", HEALTHY, .setting = true)
 PROBLEM(DATA_UNPROTECTED, "data-unprotected", "group", DEGRADED, .setting = true)
 PROBLEM(WRITES_UNOBSERVED, "writes-unobserved", "node", HEALTHY, .local = true, .setting = true)
+PROBLEM(WRITES_AT_RISK, "writes-at-risk", "group", DEGRADED, .setting = true)
 PROBLEM(STANDBY_DIFFERS, "standby-differs", "group", HEALTHY, .setting = true)
 PROBLEM(REPLICATION_UNVERIFIED, "replication-unverified", "group", DEGRADED)
 PROBLEM(COMMITS_NEED_NODE, "commits-need-node", "group", LIMITED)

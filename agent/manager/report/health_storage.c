@@ -77,6 +77,15 @@ static void check_exposed_disk(const struct health_input *input, const struct he
 	}
 }
 
+static void check_durability(const struct health_group *g, struct health_report *report)
+{
+	if (g->risk)
+		health_add(report, PROBLEM_WRITES_AT_RISK, g->name,
+			   "a takeover of group %s is unsafe: %s\n"
+			   "To correct or accept that: holdfast service check %s",
+			   g->name, g->risk, g->name);
+}
+
 void health_check_storage(const struct health_input *input, struct health_report *report)
 {
 	for (uint8_t i = 0; i < input->n_nodes; i++) {
@@ -89,8 +98,10 @@ void health_check_storage(const struct health_input *input, struct health_report
 			health_add(report, PROBLEM_STORAGE_FAULT, n->name, "node %s: %s", n->name,
 				   n->storage_problem);
 	}
-	for (uint16_t g = 0; g < input->n_groups; g++)
+	for (uint16_t g = 0; g < input->n_groups; g++) {
 		check_exposed_disk(input, &input->groups[g], report);
+		check_durability(&input->groups[g], report);
+	}
 }
 
 /* format_size() shows a large unit only for an exact multiple of it. */

@@ -260,6 +260,7 @@ END
 
 MESSAGE(durability_report)
 FIELD(durability_report, STRINGS, lines) /* the risks, each followed by its indented commands */
+FIELD(durability_report, FLAG, failed) /* The script has failed, so the settings are unknown. */
 FIELD(durability_report, FLAG, mandatory) /* --accept-data-loss does not cover them. */
 END
 

@@ -29,7 +29,6 @@ struct durability_report application_test_durability(const char *unit,
 	struct durability_report report = {.lines = message_keep(json_array())};
 	json_auto_t *command = json_array(), *words = NULL;
 	_cleanup_free_ char *output = NULL;
-	bool succeeded;
 	char *line;
 
 	if (!*profile->durability)
@@ -40,8 +39,8 @@ struct durability_report application_test_durability(const char *unit,
 	strings_append(command, unit);
 	strings_append(command, request->data);
 	(void)json_array_extend(command, words);
-	succeeded = application_run(command, choose_account(unit, profile), SCRIPT_TIMEOUT_US,
-				    false, &output);
+	report.failed = !application_run(command, choose_account(unit, profile), SCRIPT_TIMEOUT_US,
+					 false, &output);
 	for (char *rest = output;
 	     (line = strsep(&rest, "\n")) && json_array_size(report.lines) < LINES_MAX;) {
 		bool is_marked = strncmp(line, MANDATORY_MARK, strlen(MANDATORY_MARK)) == 0;
@@ -52,7 +51,7 @@ struct durability_report application_test_durability(const char *unit,
 			strings_append(report.lines,
 				       line + (is_marked ? strlen(MANDATORY_MARK) : 0));
 	}
-	if (!succeeded)
+	if (report.failed)
 		strings_append(
 			report.lines,
 			message_format("Its settings are unknown, because %s has failed. Check "

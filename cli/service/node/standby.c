@@ -99,7 +99,7 @@ static void add_finding(struct report *r, struct finding *finding, const char *s
 
 static json_t *finding_to_json(const struct finding *f)
 {
-	static const char *const kinds[] = {"obstacle", "difference", "note"};
+	static const char *const kinds[] = {"obstacle", "difference", "note", "risk"};
 	static const char *const actions[] = {NULL, "add", "remove", "replace"};
 	json_t *result =
 		json_pack("{s:s, s:o, s:s, s:b}", "kind", kinds[f->kind], "text",
@@ -409,6 +409,25 @@ static void find_obstacles(struct report *r, const struct manifest *manifest, co
 	add_finding(r, finding, finding->text, files, NULL);
 }
 
+/* Takes ownership of `lines`. */
+static void add_risk(struct report *r, json_t *lines)
+{
+	if (json_array_size(lines))
+		add_finding(
+			r,
+			finding_new(FINDING_RISK, "the settings of %s can lose writes", r->s->unit),
+			"risk", lines, NULL);
+	json_decref(lines);
+}
+
+static bool has_finding(const struct report *r, enum finding_kind kind)
+{
+	for (size_t i = 0; i < r->n; i++)
+		if (r->findings[i]->kind == kind)
+			return true;
+	return false;
+}
+
 static void report_free(const struct report *r)
 {
 	for (size_t i = 0; i < r->n; i++)
@@ -442,6 +461,8 @@ static struct report make_report(const struct standby *s, bool with_obstacles)
 	/* A clone runs here anyway, and another running unit is stopped or adopted (G22). */
 	if (with_obstacles && !s->clone && !unit_is_running(s->unit))
 		find_obstacles(&r, &manifest, owner);
+	if (with_obstacles)
+		add_risk(&r, risk_test_settings(s, &manifest));
 	if (!r.compared)
 		return r;
 	if (*failure) {
@@ -453,6 +474,9 @@ static struct report make_report(const struct standby *s, bool with_obstacles)
 		compare_files(&r, &manifest.files);
 		if (!has_files_to_copy(&r))
 			newer_record_match(s, began);
+		if (with_obstacles && has_finding(&r, FINDING_DIFFERENCE) &&
+		    !has_finding(&r, FINDING_RISK))
+			add_risk(&r, risk_ask_owner(s));
 	}
 	compare_packages(&r, manifest.packages, json_object_get(owner, "packages"));
 	compare_accounts(&r, json_object_get(owner, "accounts"));
@@ -484,8 +508,20 @@ static json_t *summarize_standby(const struct standby *s, const json_t *)
 {
 	_cleanup_(report_free) const struct report r = make_report(s, true);
 
-	return json_pack("{s:o, s:o*}", "obstacle", summarize_kind(&r, FINDING_OBSTACLE),
-			 "difference", r.compared ? summarize_kind(&r, FINDING_DIFFERENCE) : NULL);
+	return json_pack("{s:o, s:o, s:o*}", "obstacle", summarize_kind(&r, FINDING_OBSTACLE),
+			 "risk", summarize_kind(&r, FINDING_RISK), "difference",
+			 r.compared ? summarize_kind(&r, FINDING_DIFFERENCE) : NULL);
+}
+
+/* For `service add --accept-data-loss`. */
+static json_t *accept_risks(const struct standby *s, const json_t *)
+{
+	_cleanup_(report_free) struct report r = {.s = s};
+	json_auto_t *input = NULL;
+
+	add_risk(&r, risk_test_settings(s, &(struct manifest){0}));
+	input = json_pack("{s:[s*]}", "ids", r.n ? r.findings[0]->id : NULL);
+	return accept_findings(s, input);
 }
 
 /* A missing directory above a selected path is selected too. */
@@ -627,9 +663,11 @@ static const struct {
 	{"sync-standby", sync_standby, true},
 	{"rehearse", rehearse_files, true},
 	{"accept-findings", accept_findings, true},
+	{"accept-risks", accept_risks, true},
 	{"find-setting", setting_find_address, true},
 	{"describe", owner_describe, false},
 	{"read-file", sync_read_file, false},
+	{"describe-risks", risk_describe, false},
 	{"describe-times", newer_read_times, false},
 };
 
@@ -697,6 +735,7 @@ json_t *standby_run_step(const char *unit, const char *step, const json_t *param
 			     .compared_paths = read_list(context, "compared_paths"),
 			     .local_directories = read_list(context, "local_directories"),
 			     .clone = field_get_bool(context, "clone"),
+			     .has_storage = field_get_bool(context, "has_storage"),
 			     .provided = field_get_bool(context, "provided"),
 			     .requested = steps[find_step(step)].requested};
 	/* Without a reference, systemd would load a stopped unit again for each query. */

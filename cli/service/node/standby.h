@@ -32,6 +32,7 @@ struct standby {
 	char **compared_paths; /* further files of the service, which an administrator has named */
 	char **local_directories; /* of the group: each node keeps its own */
 	bool clone;		  /* the unit runs on all nodes */
+	bool has_storage;	  /* its data can be on a disk or volume of the group */
 	bool provided;		  /* an earlier resource may create what the unit needs (G16a) */
 	bool requested;		  /* by an administrator's command, and not by the daemon's timer */
 };
@@ -171,7 +172,7 @@ json_t *setting_find_address(const struct standby *s, const json_t *input);
 
 /* ---- standby.c ---- */
 
-enum finding_kind { FINDING_OBSTACLE, FINDING_DIFFERENCE, FINDING_NOTE };
+enum finding_kind { FINDING_OBSTACLE, FINDING_DIFFERENCE, FINDING_NOTE, FINDING_RISK };
 enum action { ACTION_NONE, ACTION_ADD, ACTION_REMOVE, ACTION_REPLACE };
 enum edit {
 	EDIT_UNKNOWN,
@@ -208,6 +209,18 @@ struct finding *finding_new(enum finding_kind kind, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 bool standby_has_step(const char *step);
 json_t *standby_run_step(const char *unit, const char *step, const json_t *parameters);
+
+/* ---- risk.c ---- */
+
+/*
+ * Returns the lines in which the profile's script names settings that lose acknowledged writes.
+ * The caller owns the result.
+ */
+json_t *risk_test_settings(const struct standby *s, const struct manifest *manifest);
+/* Likewise for the owner's settings. Returns NULL if they are unknown. */
+json_t *risk_ask_owner(const struct standby *s);
+/* The step with which the owner answers. */
+json_t *risk_describe(const struct standby *s, const json_t *input);
 
 /* ---- owner.c ---- */
 
