@@ -722,7 +722,7 @@ const struct cli_command cli_commands[] = {
 	 "Exit status: 0 the reboot is safe, 1 it is not.",
 	 may_options, cli_may_reboot, NULL},
 	{"timeouts set", "RATIO [TIME]", 1, 2, "multiply all timeouts temporarily",
-	 "Applies to the heartbeat and monitor timeouts of all nodes. RATIO is 1 to 10000, and "
+	 "Applies to heartbeats, monitors, resources and disks. RATIO is 1 to 10000, and "
 	 "TIME is at most 30 days, as in 'timeouts set 3 2h'. Ratio 1, without TIME, restores the "
 	 "configured timeouts.",
 	 wait_options, cli_set_timeout_ratio, CHANGE("RatioSet", "timeout ratio", NULL)},

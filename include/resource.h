@@ -27,6 +27,7 @@ struct exec_context {
 	const char *user;   /* the user that runs the programs; NULL: root */
 	uint8_t cause;	    /* enum placement_cause of the operation */
 	uint8_t priority;   /* 1-based position of this node in the group's node list */
+	uint16_t ratio;	    /* the timeout ratio */
 	bool stop;	    /* true for a stop, false for a start */
 	bool urgent;	    /* the resource is being stopped because the lease was lost */
 	bool leaving;	    /* the daemon or its node is shutting down */
@@ -433,6 +434,8 @@ bool resources_is_upgrading(const struct resources *resources, uint16_t index);
  * without a network (G97).
  */
 void resources_on_lease_lost(struct resources *resources);
+/* Extends the limits of the operations and checks that begin from now on (R7). */
+void resources_set_timeout_ratio(struct resources *resources, uint16_t ratio);
 /*
  * Freezes the instances of a group that has been parked (L44). If one of them is then stopped
  * without having been thawed, it does not act again.

@@ -39,6 +39,7 @@ struct daemon_context {
 	const char *config_text; /* the source text of `config` */
 	uint8_t self;		 /* index of this node */
 	struct core *core;	 /* for queries; NULL until the core exists */
+	uint16_t timeout_ratio;	 /* for ha_time_scale() */
 	sd_event *event;
 	struct proc_jobs *jobs;	  /* runs external programs */
 	struct proc_jobs *worker; /* runs jobs in holdfast-work (include/ipc/worker.h) */

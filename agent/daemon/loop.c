@@ -395,7 +395,9 @@ static void execute_core_action(struct agent *agent, const struct core_action *a
 		recovery_hook_run(&agent->recovery_hooks, action);
 		break;
 	case CORE_ACTION_RATIO:
+		agent->ctx.timeout_ratio = action->ratio.ratio;
 		monitor_set_timeout_ratio(agent->monitors, action->ratio.ratio);
+		resources_set_timeout_ratio(agent->resources, action->ratio.ratio);
 		break;
 	case CORE_ACTION_CONFIG:
 		config_txn_on_agreed(agent->config_txn, action);

@@ -31,6 +31,7 @@
 #define OCF_ENV_NODES	   "HOLDFAST_NODES" /* the nodes of the group, separated by spaces */
 #define OCF_ENV_PROMOTABLE "OCF_RESKEY_CRM_meta_promotable"
 #define OCF_ENV_MONITOR	   "HOLDFAST_MONITOR_MS"
+#define OCF_ENV_RATIO	   "HOLDFAST_TIMEOUT_RATIO"
 /* How long a silent instance is tolerated if it is idle, and if it is working (G89). */
 #define OCF_ENV_HANG_TIMEOUT "HOLDFAST_HANG_TIMEOUT_MS"
 #define OCF_ENV_BUSY_TIMEOUT "HOLDFAST_BUSY_TIMEOUT_MS"

@@ -62,6 +62,7 @@ struct postgres_directive {
 	/* The secret, in hexadecimal, with which the replicas authenticate to each other. */
 	char secret[POSTGRES_SECRET_SIZE];
 	uint32_t timeout_ms; /* how long writes wait for a hung standby */
+	uint16_t ratio;	     /* the timeout ratio, which also applies to `timeout_ms` */
 	bool peer_is_member; /* the peer is a member of the cluster */
 	bool follow; /* The peer is the primary, and the replica may stream from it (U28). */
 	bool stale;  /* the cluster does not list this replica as up to date (U3) */
@@ -131,6 +132,11 @@ struct postgres_report {
 	char problem[POSTGRES_TEXT_SIZE]; /* a problem to show to the administrator; "": none */
 	char warnings[PG_WARNING_COUNT_][POSTGRES_TEXT_SIZE]; /* by topic; "": none */
 };
+
+static inline uint64_t postgres_standby_timeout_us(const struct postgres_directive *d)
+{
+	return ha_time_scale(d->timeout_ms * USEC_PER_MSEC, d->ratio);
+}
 
 /*
  * Implemented in lib/ipc/postgres.c. The encoders return a new object, or NULL if

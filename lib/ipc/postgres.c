@@ -83,7 +83,7 @@ json_t *postgres_directive_to_json(const struct postgres_directive *d)
 {
 	return json_pack(
 		"{s:s, s:o, s:o, s:s, s:I, s:b, s:b, s:b, s:I, s:b, s:b, s:I, s:o, s:b, s:I, s:b, "
-		"s:b, s:b}",
+		"s:b, s:b, s:i}",
 		"other", d->peer, "peer_addresses", addresses_to_json(d->peer_addresses),
 		"local_addresses", addresses_to_json(d->local_addresses), "secret", d->secret,
 		"timeout_ms", (json_int_t)d->timeout_ms, "member", d->peer_is_member, "follow",
@@ -91,7 +91,7 @@ json_t *postgres_directive_to_json(const struct postgres_directive *d)
 		d->newest_unknown, "recorded", d->recorded, "change", (json_int_t)d->change,
 		"peers", peers_to_json(d), "strict", d->strict, "number", (json_int_t)d->number,
 		"stays_online", d->stays_online, "in_maintenance", d->in_maintenance, "blocked",
-		d->blocked);
+		d->blocked, "ratio", (int)d->ratio);
 }
 
 int postgres_directive_from_json(const json_t *json, struct postgres_directive *ret)
@@ -124,6 +124,7 @@ int postgres_directive_from_json(const json_t *json, struct postgres_directive *
 	l.newest_unknown = newest_unknown;
 	l.recorded = recorded;
 	l.number = (uint32_t)json_integer_value(json_object_get(json, "number"));
+	l.ratio = (uint16_t)json_integer_value(json_object_get(json, "ratio"));
 	l.stays_online = json_is_true(json_object_get(json, "stays_online"));
 	l.in_maintenance = json_is_true(json_object_get(json, "in_maintenance"));
 	l.blocked = json_is_true(json_object_get(json, "blocked"));

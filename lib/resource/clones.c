@@ -59,7 +59,7 @@ static bool is_promotable(const struct resource_config *config)
 uint64_t resources_instance_timeout_us(const struct resource_command *cmd)
 {
 	if (!cmd->stop)
-		return cmd->config->start_timeout_us;
+		return ha_time_scale(cmd->config->start_timeout_us, cmd->context.ratio);
 	/*
 	 * A demotion gets only part of the stop timeout, so that there is still time to stop the
 	 * instance if the demotion hangs (G43).

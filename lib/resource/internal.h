@@ -165,6 +165,7 @@ struct verification {
 
 struct resources {
 	struct resource_context ctx;
+	uint16_t ratio; /* the timeout ratio */
 	int marker_dir_fd;
 	int package_lock_fd; /* PACKAGE_LOCK, kept open because open() may block; or -1 */
 	void *states[RESOURCE_DRIVERS_MAX];

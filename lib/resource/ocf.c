@@ -79,7 +79,8 @@ int ocf_action_init(struct ocf_action *action, const struct resource_config *r,
 static int run_agent_action(const struct resource_command *cmd, const char *action_name)
 {
 	const struct resource_config *r = cmd->config;
-	uint64_t limit_us = cmd->stop ? r->stop_timeout_us : r->start_timeout_us;
+	uint64_t limit_us = cmd->stop ? r->stop_timeout_us
+				      : ha_time_scale(r->start_timeout_us, cmd->context.ratio);
 	_cleanup_(ocf_action_free) struct ocf_action action;
 	int k = ocf_action_init(&action, r, action_name,
 				ocf_env_new(r, limit_us, NULL, exec_env_new(&cmd->context)));
@@ -138,6 +139,8 @@ static char **add_cluster_variables(const struct resource_command *cmd, char **b
 	env_add(&b, OCF_ENV_PROMOTABLE "=%s", priv->promotable ? "true" : "false");
 	env_add(&b, OCF_ENV_MONITOR "=%llu",
 		(unsigned long long)(priv->monitor_interval_us / USEC_PER_MSEC));
+	/* A stop has less time, so the instance must not be spared for longer (G43). */
+	env_add(&b, OCF_ENV_RATIO "=%u", cmd->stop ? 1U : cmd->context.ratio);
 	env_add(&b, OCF_ENV_HANG_TIMEOUT "=%llu",
 		(unsigned long long)(priv->hang_timeout_us / USEC_PER_MSEC));
 	env_add(&b, OCF_ENV_BUSY_TIMEOUT "=%llu",

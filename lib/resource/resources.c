@@ -179,7 +179,8 @@ static const char *exec_status_evaluate_poll(struct resources *r, uint16_t index
 		history->inconclusive_since = now;
 		log_warning("the status program of %s gave no answer; repeating it", config->name);
 	}
-	if (ha_time_since(now, history->inconclusive_since) < config->stop_timeout_us)
+	if (ha_time_since(now, history->inconclusive_since) <
+	    ha_time_scale(config->stop_timeout_us, r->ratio))
 		return NULL;
 	return "its status program has given no answer for longer than stop_timeout";
 }
@@ -533,8 +534,14 @@ struct resource_command resources_make_command(struct resources *r, uint16_t ind
 		.was_found = r->findings[r->runs[index].number] != 0,
 		.pending = r->runs[index].operation == operation,
 		.context = {.group = r->ctx.config->groups[config->group].name,
-			    .resource = config->name},
+			    .resource = config->name,
+			    .ratio = r->ratio},
 	};
+}
+
+void resources_set_timeout_ratio(struct resources *r, uint16_t ratio)
+{
+	r->ratio = ratio;
 }
 
 static void fail_operation(struct resources *r, uint32_t operation, const char *prefix, int error)
@@ -1190,7 +1197,7 @@ int resources_run_program(const struct resource_command *cmd, struct proc_progra
 		 * A probe needs its own timeout, because the core enforces timeouts only for the
 		 * operations that it requests.
 		 */
-		program->timeout_us = PROBE_TIMEOUT_US;
+		program->timeout_us = ha_time_scale(PROBE_TIMEOUT_US, r->ratio);
 		/* A separate cgroup allows killing a hung probe without killing the service. */
 		(void)snprintf(part, sizeof part, "%s/" PROBE_CGROUP, cmd->config->name);
 		program->cgroup = part;

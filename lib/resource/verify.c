@@ -366,7 +366,9 @@ static int start_job(struct resources *r, uint16_t index, enum verify_stage stag
 		.entry = isolation ? r->ctx.check_isolation : footprint_main,
 		.reason_prefix = FOOTPRINT_REASON,
 		.reason_on_success = true,
-		.timeout_us = stage == STAGE_VERIFY || isolation ? VERIFY_US : OBSERVE_US,
+		.timeout_us = stage == STAGE_VERIFY || isolation
+				      ? ha_time_scale(VERIFY_US, r->ratio)
+				      : OBSERVE_US,
 		.dies_with_parent = true};
 	int k = argv ? 0 : -ENOMEM;
 

@@ -53,6 +53,12 @@ static inline int64_t time_diff_saturated_us(int64_t earlier, int64_t later)
 	return later > earlier ? INT64_MAX : INT64_MIN;
 }
 
+/* Applies the timeout ratio to the limit of a timer that declares a failure (R7). 0 counts as 1. */
+static inline uint64_t ha_time_scale(uint64_t us, uint16_t ratio)
+{
+	return __builtin_mul_overflow(us, ratio ? ratio : 1U, &us) ? UINT64_MAX : us;
+}
+
 /* Returns the poll(2) timeout for the deadline `until`, rounded up and capped at one minute. */
 static inline int ha_time_poll_timeout_ms(ha_time until, ha_time now)
 {

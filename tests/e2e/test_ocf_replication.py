@@ -607,6 +607,22 @@ def test_slow_server_is_not_killed(use_cluster):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize('kind', ['redis', 'mariadb'])
+def test_stalled_server_is_not_killed_under_a_timeout_ratio(use_cluster, kind):
+    c = make_cluster(use_cluster, kind, 'hang_timeout = "5s";')
+    c.make_disks()
+    primary, standby = c.start_load()
+    pid = c.server_pid(primary)
+    c.cli(WITNESS, 'timeouts', 'set', '10', '2m', '--wait')
+    with data_disk.frozen(c.disk(primary)):
+        time.sleep(8)  # the length of a snapshot
+    os.kill(pid, signal.SIGSTOP)
+    time.sleep(12)
+    os.kill(pid, signal.SIGCONT)
+    assert c.settle() == (primary, standby) and c.server_pid(primary) == pid
+
+
+@pytest.mark.slow
 def test_hung_primary_is_spared_without_replica_and_in_maintenance(use_cluster):
     c = make_cluster(use_cluster, 'redis', 'hang_timeout = "5s";')
     primary, standby = c.start_load()

@@ -615,3 +615,21 @@ def test_postgres_rewind_keeps_wal(use_cluster):
     c.settle()
     check(not c.ask('TABLE notes', 'n1'), 'n1 was not rewound')
     sh('grep', '-q', 'only on n1', '/dev/null', *glob.glob(f'{c.data("n1")}.diverged-*/*'))
+
+
+def test_postgres_stall_under_a_timeout_ratio(use_cluster):
+    c = use_cluster(BlockDeviceDatabases()).set_up()
+    create_with(c)
+    primary = c.settle()
+    servers = [c.postmaster(node) for node in c.PAIR]
+    c.cli('n3', 'timeouts', 'set', '10', '2m', '--wait')
+    for node in c.PAIR:
+        with c.frozen_disk(node):
+            time.sleep(8)  # the length of a snapshot
+        assert c.settle() == primary
+    assert [c.postmaster(node) for node in c.PAIR] == servers
+
+    with c.frozen_disk(primary):
+        c.cli('n3', 'timeouts', 'reset', '--wait')
+        c.wait_written([c.other(primary)])
+    c.check_rows('after the failover')

@@ -427,6 +427,18 @@ def test_misspelling(repository):
     assert re.search('^a.md:1: .* receive', repository.lint('codespell', 'a.md', fails=True), re.M)
 
 
+def test_timer_must_say_whether_it_scales(repository):
+    repository.write('tests/lint/timers.txt', '')
+    repository.write('agent/a.c', '#define POLL_US 1\n#define SILENT_US 2\n')
+    assert 'a.c:2: pass SILENT_US' in repository.lint('timers', '--quick', fails=True)
+    repository.write('tests/lint/timers.txt', '# A reason.\nagent/a.c\n    SILENT_US\n')
+    repository.lint('timers', '--quick')
+    repository.write('agent/a.c', '#define HUNG_US 2\nha_time_scale(HUNG_US, ratio)\n')
+    assert 'has no timer SILENT_US' in repository.lint('timers', '--quick', fails=True)
+    repository.write('tests/lint/timers.txt', '')
+    repository.lint('timers', '--quick')
+
+
 def test_mutant_must_apply_to_the_source(repository):
     mutant = 'file lib/a.c\n<<<<\na < b\n====\na <= b\n>>>>\n<<<<\nwait();\n====\n>>>>\n'
     repository.write('tests/sim/mutants/1-bound.mutant', mutant)

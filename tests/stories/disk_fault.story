@@ -72,6 +72,11 @@ story a stall that ends in time changes nothing
 	wait 1s; the disk of n0 hangs; wait 9s; the disk of n0 returns
 	wait 20s; g0 is online on n0; no event GROUP_STOPPING VOLUME_DISK_HUNG
 
+story the timeout ratio extends the wait for a hung disk (R7)
+	an isolated group; n0 requests RATIO_SET with ratio=10 value=600s; wait 1s
+	the disk of n0 hangs; wait 95s; g0 is online on n0; n0 is leased
+	wait 10s; event VOLUME_DISK_HUNG once
+
 story if both disks hang, the group waits, also when the standby's returns a little earlier
 	an isolated group; the disk of n0 hangs; wait 2s; the disk of n1 hangs; wait 1min
 	event VOLUME_DISK_WAIT once; the disk of n1 returns; wait 5s; the disk of n0 returns

@@ -80,3 +80,8 @@ story a group with manual failover waits for its disk
 story a stop that fails keeps the group from the other node
 	a pair; set stuck[n0]={r0}; the owner n0 loses its disk; wait 12s
 	event STORAGE_HANDOVER once; n1.r0 = RESOURCE_OFFLINE
+
+story the timeout ratio extends the wait for a path, until the ratio ends (R7)
+	a pair; n0 requests RATIO_SET with ratio=10 value=60s; wait 1s
+	the owner n0 loses its disk; wait 50s; nothing was stopped
+	wait 15s; g0 is online on n1

@@ -54,7 +54,7 @@ FAKE(void, pg_stall_start)(struct pg_stall *, const struct pg_instance *)
 }
 
 FAKE(enum pg_stall_kind, pg_stall_check)
-(struct pg_stall *, pid_t, const struct pg_probe *, uint64_t)
+(struct pg_stall *, pid_t, const struct pg_probe *, const struct postgres_directive *)
 {
 	return outside.stall;
 }

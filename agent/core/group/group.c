@@ -596,17 +596,24 @@ static void start_resource(struct core *c, uint16_t index)
 {
 	c->groups.resources[index].failure_ignored = c->groups.resources[index].stop_overruled =
 		false;
-	begin_resource_operation(c, index, RESOURCE_STARTING,
-				 c->cfg.resources[index].start_timeout_us);
+	begin_resource_operation(
+		c, index, RESOURCE_STARTING,
+		ha_time_scale(c->cfg.resources[index].start_timeout_us, c->ratio.applied));
 	emit_resource_action(c, CORE_ACTION_RESOURCE_START, index);
 	core_log_resource_event(c, EVENT_RESOURCE_STARTING, index);
 }
 
 static void stop_resource(struct core *c, uint16_t index)
 {
+	const struct core_resource_config *cfg = &c->cfg.resources[index];
+	/* A watchdog or systemd would not wait for a longer stop (R7). */
+	bool is_pressed =
+		c->groups.entries[cfg->group].urgent || local_hb(c)->mode != NODE_MODE_ONLINE;
+
 	c->groups.resources[index].failure_ignored = false;
-	begin_resource_operation(c, index, RESOURCE_STOPPING,
-				 c->cfg.resources[index].stop_timeout_us);
+	begin_resource_operation(
+		c, index, RESOURCE_STOPPING,
+		ha_time_scale(cfg->stop_timeout_us, is_pressed ? 1 : c->ratio.applied));
 	emit_resource_action(c, CORE_ACTION_RESOURCE_STOP, index);
 	core_log_resource_event(c, EVENT_RESOURCE_STOPPING, index);
 }

@@ -41,7 +41,7 @@ void storage_loss_on_report(struct core *c, const struct core_event *event)
 	}
 	if (!loss->access) {
 		loss->since.us = c->now.us > silent_us ? c->now.us - silent_us : 0;
-		loss->earliest = ha_time_add(loss->since, HANDOVER_US);
+		loss->earliest = loss->since;
 	}
 	loss->access = event->storage.access;
 	/*
@@ -54,6 +54,12 @@ void storage_loss_on_report(struct core *c, const struct core_event *event)
 	}
 }
 
+static ha_time get_handover_time(const struct core *c, const struct storage_loss *loss)
+{
+	return ha_time_max(loss->earliest,
+			   ha_time_add(loss->since, ha_time_scale(HANDOVER_US, c->ratio.applied)));
+}
+
 /*
  * Returns whether `node` has a path to the disk, so that the outage affects only this node (E22).
  */
@@ -62,7 +68,7 @@ static bool peer_has_storage_path(struct core *c, const struct storage_loss *los
 {
 	const struct peer *p = &c->peers[node];
 	ha_time returned = ha_time_max(p->prereq_restored_at, p->incarnation_since),
-		at = loss->earliest;
+		at = get_handover_time(c, loss);
 
 	if (ha_time_before(loss->since, returned))
 		at = ha_time_max(at, ha_time_add(returned, RECONNECT_US));
@@ -99,7 +105,9 @@ static void hand_over_group_if_possible(struct core *c, uint16_t group)
 		g->storage.gave_up = true;
 		group_fail_locally(c, group, UINT16_MAX, CAUSE_MONITOR);
 	} else if (!g->storage.wait_logged &&
-		   ha_time_reached(ha_time_add(g->storage.earliest, c->cfg.timeout_us), c->now)) {
+		   ha_time_reached(
+			   ha_time_add(get_handover_time(c, &g->storage), c->cfg.timeout_us),
+			   c->now)) {
 		g->storage.wait_logged = true;
 		core_log_group(c, EVENT_STORAGE_WAIT, group, c->self, lost_us);
 	}

@@ -159,16 +159,20 @@ static void update_hung_group(struct core *c, uint16_t group, unsigned int v)
 	struct group *g = &c->groups.entries[group];
 	bool restarts = must_restart_node(c, group, v);
 	const char *obstacle = restarts ? NULL : find_handover_obstacle(c, group, v);
+	uint64_t wait_us = ha_time_scale(HUNG_DISK_HANDOVER_US, c->ratio.applied);
 
 	if (!g->hung_since.us)
 		g->hung_since = c->now;
 	if (obstacle || !g->hand_over_at.us)
-		g->hand_over_at = ha_time_add(c->now, HUNG_DISK_HANDOVER_US);
+		g->hand_over_at = ha_time_add(c->now, wait_us);
+	/* The wait ends early if the ratio does. */
+	g->hand_over_at = ha_time_min(
+		g->hand_over_at,
+		ha_time_add(c->now, wait_us > RESET_RETRY_US ? wait_us : RESET_RETRY_US));
 	if (ha_time_reached(g->hand_over_at, c->now)) {
 		g->hand_over_at = ha_time_add(c->now, RESET_RETRY_US);
 		(restarts ? restart_node : hand_over_group)(c, group, v);
-	} else if (obstacle && !g->hang_logged &&
-		   ha_time_since(c->now, g->hung_since) >= HUNG_DISK_HANDOVER_US) {
+	} else if (obstacle && !g->hang_logged && ha_time_since(c->now, g->hung_since) >= wait_us) {
 		g->hang_logged = true;
 		log_wait(c, group, v, obstacle);
 	}

@@ -90,7 +90,7 @@ static void store_report(struct bgp_client *c, const struct bgp_report *report)
 	c->report = *report;
 	c->has_report = true;
 	c->failure[0] = '\0';
-	c->report_due = ha_time_add(now, SILENCE_LIMIT_US);
+	c->report_due = ha_time_add(now, ha_time_scale(SILENCE_LIMIT_US, c->ctx->timeout_ratio));
 }
 
 /* Reads all queued reports, because only the last one is current. Returns false at end of input. */

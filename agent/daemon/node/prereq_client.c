@@ -300,7 +300,8 @@ static void on_scan_reply(void *userdata, bool ok, const char *reply, size_t n)
 void prereq_scan_start_if_due(struct prereq_scan *scan, ha_time now)
 {
 	struct worker_job job = {.queue = WORKER_QUEUE_CHECK,
-				 .limit_us = SCAN_TIMEOUT_US,
+				 .limit_us =
+					 ha_time_scale(SCAN_TIMEOUT_US, scan->ctx->timeout_ratio),
 				 .args = {"missing"},
 				 .done = on_scan_reply,
 				 .userdata = scan};

@@ -264,10 +264,11 @@ const char *standby_check_get_failure(const struct standby_check *check, uint16_
 
 static void start_launcher_check(struct standby_check *check)
 {
-	const struct proc_program program = {.name = "rehearsal",
-					     .argv = (char *[]){(char[]){"/bin/true"}, NULL},
-					     .timeout_us = LAUNCHER_TIMEOUT_US,
-					     .dies_with_parent = true};
+	const struct proc_program program = {
+		.name = "rehearsal",
+		.argv = (char *[]){(char[]){"/bin/true"}, NULL},
+		.timeout_us = ha_time_scale(LAUNCHER_TIMEOUT_US, check->ctx->timeout_ratio),
+		.dies_with_parent = true};
 	int r = proc_job_start(check->ctx->jobs, &program, on_launcher_done, check);
 
 	if (r > 0)
@@ -285,12 +286,13 @@ static void start_unit_check(struct standby_check *check, uint16_t index)
 	_cleanup_close_ int input = text ? file_create_memfd("input", text, strlen(text)) : -ENOMEM;
 	_cleanup_close_ int output = file_create_memfd("output", "", 0);
 	char path[PATH_MAX];
-	const struct proc_program program = {.name = "standby",
-					     .argv = (char *[]){path, (char[]){"unit"}, NULL},
-					     .input = input,
-					     .output = output,
-					     .timeout_us = CHECK_TIMEOUT_US,
-					     .dies_with_parent = true};
+	const struct proc_program program = {
+		.name = "standby",
+		.argv = (char *[]){path, (char[]){"unit"}, NULL},
+		.input = input,
+		.output = output,
+		.timeout_us = ha_time_scale(CHECK_TIMEOUT_US, check->ctx->timeout_ratio),
+		.dies_with_parent = true};
 	int r = input < 0    ? input
 		: output < 0 ? output
 			     : program_find_executable("holdfast-tool", path);

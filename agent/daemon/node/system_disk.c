@@ -117,7 +117,9 @@ static void watch_pending_reading(struct system_disk_check *check)
 {
 	for (int i = 0; i < SYSTEM_DISK_ROLE_COUNT_; i++) {
 		sample_device_activity(&check->devices[i]);
-		if (check->devices[i].stalled >= STALLED_TO_FAIL && !check->failed)
+		if (check->devices[i].stalled >=
+			    ha_time_scale(STALLED_TO_FAIL, check->ctx->timeout_ratio) &&
+		    !check->failed)
 			record_failure(check, (enum system_disk_role)i, "it does not respond");
 	}
 	if (check->age >= SLOW_TICKS)

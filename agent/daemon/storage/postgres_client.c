@@ -25,6 +25,7 @@ struct directive_state {
 	uint32_t chosen, change, number;
 	node_mask members, in_record, unusable, out_of_service, successors;
 	uint32_t working_links; /* the working links to `peer`, one bit per link */
+	uint16_t ratio;
 	uint8_t peer;
 	bool follow, stale, maybe_stale, recorded, stays_online, in_maintenance, blocked;
 };
@@ -277,7 +278,8 @@ static struct directive_state compute_directive_state(const struct pg_replica *r
 	const struct daemon_context *ctx = replica->client->ctx;
 	node_mask peers = get_replica_nodes(ctx->config, database) & ~node_bit(ctx->self);
 	struct directive_state state = {.working_links = replica->last_sent.working_links,
-					.chosen = replica->last_sent.chosen};
+					.chosen = replica->last_sent.chosen,
+					.ratio = ctx->timeout_ratio};
 	struct core_volume_info info;
 	struct core_self_info self;
 	struct core_group_info group;
@@ -370,6 +372,7 @@ static void send_directive(struct pg_replica *replica, const struct database_con
 	uint8_t other = state->peer, digest[DIGEST_BYTES];
 	struct postgres_directive directive = {
 		.timeout_ms = (uint32_t)(database->timeout_us / USEC_PER_MSEC),
+		.ratio = state->ratio,
 		.strict = database->strict,
 		.number = state->number,
 		.peer_is_member = node_mask_has(state->members, other),

@@ -11,8 +11,6 @@
 #include <sys/stat.h>
 #include <sysexits.h>
 
-/* Longer than the timeout of the health check, which tolerates one check without an answer. */
-#define CHECK_S 120
 /* The exit status of a check that the daemon reports as a warning. */
 #define INCONCLUSIVE DISK_FAILED
 
@@ -90,7 +88,8 @@ static int run_health_check(const struct nfs_server *server)
 	char path[PATH_MAX], warning[200], errmsg[NFS_STATE_ERRMSG_SIZE];
 	const char *foreign;
 
-	if (nfs_check_server(server, CHECK_S) < 0)
+	/* The health check has its own timeout, and tolerates one check without an answer. */
+	if (nfs_check_server(server, UINT_MAX) < 0)
 		return DISK_GONE;
 	/* The permissions are on the shared disk, so no node could start the server again (NF8). */
 	if (nfs_state_is_exposed(server->state_directory, false, errmsg))

@@ -15,7 +15,7 @@ static uint64_t get_timeout_us(const char *variable)
 {
 	const char *text = getenv(variable);
 
-	return text ? strtoull(text, NULL, 10) * USEC_PER_MSEC : UINT64_MAX;
+	return text ? ocf_scale(strtoull(text, NULL, 10) * USEC_PER_MSEC) : UINT64_MAX;
 }
 
 static void discard_output(const char *, size_t, void *)
@@ -73,7 +73,7 @@ static bool judge_unanswered_probe(struct hang_watch *w, struct ocf *o, const ch
 	uint64_t waited_us = ha_time_since(now, w->probe_at);
 
 	w->idle_us = activity == PROC_ACTIVITY_IDLE ? w->idle_us + HANG_POLL_MS * USEC_PER_MSEC : 0;
-	if (waited_us < OCF_CHECK_TIMEOUT_US)
+	if (waited_us < ocf_scale(OCF_CHECK_TIMEOUT_US))
 		return false;
 	replication_set_silent(o, w->probe_at.us);
 	if (o->reconciles && !o->was_silent && strcmp(action, "monitor") == 0)

@@ -184,7 +184,7 @@ int ocf_io_run_check(struct ocf *o, char ret[static POSITION_TEXT_SIZE])
 {
 	const struct proc_program program = {.argv = o->check,
 					     .env = environ,
-					     .timeout_us = OCF_CHECK_TIMEOUT_US,
+					     .timeout_us = ocf_scale(OCF_CHECK_TIMEOUT_US),
 					     .dies_with_parent = true};
 	struct proc_output output = {
 		.inherit_stderr = true, .data = ret, .size = POSITION_TEXT_SIZE - 1};
@@ -208,7 +208,7 @@ int ocf_io_run_hook(struct ocf *o, const char *occasion)
 	char *argv[] = {getenv(OCF_ENV_HOOK), (char *)(uintptr_t)occasion, NULL};
 	const struct proc_program program = {.argv = argv,
 					     .env = environ,
-					     .timeout_us = OCF_CHECK_TIMEOUT_US,
+					     .timeout_us = ocf_scale(OCF_CHECK_TIMEOUT_US),
 					     .dies_with_parent = true};
 	char text[OCF_ERRMSG_SIZE] = "";
 	struct proc_output output = {.inherit_stderr = true, .data = text, .size = sizeof text - 1};

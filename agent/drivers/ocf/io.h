@@ -8,12 +8,20 @@
  */
 
 #include "agent/drivers/ocf/ocf.h"
+#include "lib/util/time.h"
+
+#include <stdlib.h>
 
 /*
  * Timeout of the replication check. It must exceed the 2 s for which the redis agent pauses all
  * clients during a demotion.
  */
 #define OCF_CHECK_TIMEOUT_US (5 * USEC_PER_SEC)
+
+static inline uint64_t ocf_scale(uint64_t us)
+{
+	return ha_time_scale(us, (uint16_t)strtoul(getenv(OCF_ENV_RATIO) ?: "1", NULL, 10));
+}
 
 /* The files of one resource on one node. */
 enum ocf_file {

@@ -798,7 +798,7 @@ static int reconcile_replica(struct ocf *o)
 	 * either. That node may have died, and this replica must stay ready for the failover.
 	 */
 	if (r == -ENOLINK && o->answers && !json_object_get(o->answers, primary) &&
-	    elapsed_since_saved_us(o, "verified_us") < PRIMARY_SILENT_US)
+	    elapsed_since_saved_us(o, "verified_us") < ocf_scale(PRIMARY_SILENT_US))
 		return RECONCILE_UNKNOWN;
 	return report_result(o, ocf_set_error(o, RECONCILE_NO_PROMOTION, "%s", reason));
 }

@@ -83,7 +83,7 @@ void pg_senders_check(struct pg_senders *senders, const struct pg_server *server
 			(void)kill(sender->pid, SIGCONT);
 		else if (!directive->in_maintenance &&
 			 ha_time_since(clock_boottime(), sender->ran_at) >=
-				 directive->timeout_ms * USEC_PER_MSEC)
+				 postgres_standby_timeout_us(directive))
 			end_sender(sender, peer, "the process was suspended");
 	}
 }

@@ -13,6 +13,7 @@
 #include <stdatomic.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/sysmacros.h>
@@ -327,9 +328,11 @@ static enum pg_stall_kind check_current_probe(struct pg_stall *stall, pid_t post
 }
 
 enum pg_stall_kind pg_stall_check(struct pg_stall *stall, pid_t postmaster,
-				  const struct pg_probe *last, uint64_t timeout_us)
+				  const struct pg_probe *last,
+				  const struct postgres_directive *directive)
 {
-	uint64_t limit_us = timeout_us > TIMEOUT_MIN_US ? timeout_us : TIMEOUT_MIN_US;
+	uint64_t limit_us = MAX(postgres_standby_timeout_us(directive),
+				ha_time_scale(TIMEOUT_MIN_US, directive->ratio));
 	uint64_t step_us = ha_time_since(clock_boottime(), stall->checked_at);
 	enum pg_stall_kind kind;
 	unsigned int space;

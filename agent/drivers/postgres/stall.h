@@ -37,10 +37,11 @@ void pg_stall_stop(struct pg_stall *stall);
 /*
  * Returns the stall that has lasted long enough to count, and sets PG_WARNING_STALL accordingly.
  * Call this several times a second. `postmaster` may be 0. `last` is the server's latest answer to
- * the prober, and `timeout_us` is standby_timeout.
+ * the prober.
  */
 enum pg_stall_kind pg_stall_check(struct pg_stall *stall, pid_t postmaster,
-				  const struct pg_probe *last, uint64_t timeout_us);
+				  const struct pg_probe *last,
+				  const struct postgres_directive *directive);
 /* Returns a static text for logs and warnings; "" for STALL_NONE. */
 const char *pg_stall_describe(enum pg_stall_kind kind);
 

@@ -182,6 +182,7 @@ static void poll_server(struct supervisor *sup)
 	ha_time now = clock_boottime();
 	bool poll_fast =
 		sup->request.kind || ha_time_since(now, sup->changed_at) < FAST_POLL_WINDOW_US;
+	uint64_t hung_us = ha_time_scale(HUNG_SERVER_US, sup->directive.ratio);
 
 	if (pg_server_poll_exit(&sup->server))
 		on_server_exit(sup);
@@ -191,7 +192,7 @@ static void poll_server(struct supervisor *sup)
 	if (get_process_state(sup) != PG_PROCESS_RUNNING)
 		return;
 	if (!probe->sent_at.us &&
-	    (sup->prober.refusal[0] || ha_time_since(now, sup->changed_at) >= HUNG_SERVER_US))
+	    (sup->prober.refusal[0] || ha_time_since(now, sup->changed_at) >= hung_us))
 		supervisor_raise(sup, PG_ON_NO_CONNECTION, "");
 	if (atomic_exchange(&sup->maintenance.flags->limit_too_low, false) && probe->paused)
 		supervisor_raise_restart(sup, PG_ON_LIMIT_RAISED);
@@ -208,7 +209,7 @@ static void poll_server(struct supervisor *sup)
 	sup->check_wal_at = HA_TIME_ZERO;
 	if (ha_time_since(now, sup->changed_at) >= REPORT_AFTER_US)
 		sup->starts = (struct retry){0};
-	if (ha_time_since(now, sup->prober.pending_since) >= HUNG_SERVER_US)
+	if (ha_time_since(now, sup->prober.pending_since) >= hung_us)
 		supervisor_raise(sup, PG_ON_HUNG, "");
 }
 
@@ -331,7 +332,8 @@ static void check_wal_stream(struct supervisor *sup)
 		    (sup->jobs.since.us ? STREAM_US : SLOW_POLL_US))
 		return;
 	supervisor_raise(sup, PG_ON_STREAM_ENDED, "");
-	sup->job.starved = ha_time_since(probe->sent_at, sup->streamed_at) >= STREAM_US;
+	sup->job.starved = ha_time_since(probe->sent_at, sup->streamed_at) >=
+			   ha_time_scale(STREAM_US, sup->directive.ratio);
 	if (sup->job.starved)
 		count_failed_stream(sup);
 	retry_schedule(&sup->jobs,
@@ -407,7 +409,7 @@ static void update_commit_rule(struct supervisor *sup)
 				      .strict = sup->directive.strict,
 				      .blocked = sup->directive.blocked,
 				      .members = get_member_peers(&sup->directive),
-				      .timeout_us = sup->directive.timeout_ms * USEC_PER_MSEC};
+				      .timeout_us = postgres_standby_timeout_us(&sup->directive)};
 
 	for (unsigned int i = 0; i < sup->directive.n_peers; i++) {
 		input.standby_lsn[i] = probe->standby_lsn[i];
@@ -539,7 +541,7 @@ static void poll_request(struct supervisor *sup)
 static bool handle_stall(struct supervisor *sup)
 {
 	sup->found_stall = pg_stall_check(&sup->stall, sup->server.process.pid, &sup->prober.last,
-					  sup->directive.timeout_ms * USEC_PER_MSEC);
+					  &sup->directive);
 	if (!sup->stall.waited_us && ha_time_reached(sup->stalled_until, clock_boottime()))
 		supervisor_raise(sup, PG_ON_STALL_ENDED, "");
 	if (sup->found_stall)

@@ -82,9 +82,7 @@ void monitor_plan_schedule_early(struct monitor_plan *plan, ha_time now)
 
 uint64_t monitor_plan_timeout_us(const struct monitor_plan *plan)
 {
-	uint64_t us = plan->config.timeout_us;
-
-	return us > UINT64_MAX / plan->ratio ? UINT64_MAX : us * plan->ratio;
+	return ha_time_scale(plan->config.timeout_us, plan->ratio);
 }
 
 ha_time monitor_plan_deadline(const struct monitor_plan *plan)
@@ -175,8 +173,9 @@ static bool record_failed_check(struct monitor_plan *plan, enum monitor_outcome 
 /* A restart does not help an overloaded server, and can cost it data or a long recovery (M12). */
 static bool is_excused_as_busy(struct monitor_plan *plan, ha_time now)
 {
-	plan->busy_until =
-		ha_time_min(plan->busy_until, ha_time_add(now, plan->config.progress_timeout_us));
+	plan->busy_until = ha_time_min(
+		plan->busy_until,
+		ha_time_add(now, ha_time_scale(plan->config.progress_timeout_us, plan->ratio)));
 	return plan->busy && ha_time_before(now, plan->busy_until);
 }
 

@@ -128,7 +128,7 @@ static void on_recommended_checks_received(struct monitor *m, const struct job_r
 		finish_inconclusive(m, result->text);
 		return;
 	}
-	m->plan.grace_until = ha_time_add(now, STARTUP_GRACE_US);
+	m->plan.grace_until = ha_time_add(now, ha_time_scale(STARTUP_GRACE_US, m->plan.ratio));
 	m->plan.config.interval_us = UINT64_MAX;
 	while (schedule->n < RESOURCE_CHECKS_MAX && result->checks[schedule->n].interval_s) {
 		uint64_t interval_us = result->checks[schedule->n].interval_s * USEC_PER_SEC;
