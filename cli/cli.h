@@ -225,6 +225,7 @@ enum cli_exit cli_show_once_or_periodically(struct cli *cli, const struct cli_ar
 cli_function cli_show_status, cli_list_objects, cli_show_events, cli_explain_failover,
 	cli_failover_drill, cli_simulate, cli_group_is_active;
 cli_function cli_run_change_command, cli_set_timeout_ratio, cli_show_timeout_ratio, cli_script_run;
+cli_function cli_alert_test;
 cli_function cli_cluster_force_quorum, cli_show_availability;
 cli_function cli_node_standby, cli_set_maintenance_mode, cli_restart, cli_config_edit;
 cli_function cli_fence_status, cli_fence_history, cli_fence_test, cli_fence_power_command,

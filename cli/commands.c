@@ -888,6 +888,10 @@ const struct cli_command cli_commands[] = {
 	{"token list", "", 0, 0, "list the API tokens", NULL, NULL, cli_token_list, NULL},
 	{"token revoke", "TOKEN", 1, 1, "make an API token invalid", NULL, NULL, cli_token_revoke,
 	 NULL},
+	{"alert test", "", 0, 0, "make each node send a test alert",
+	 "To get alerts by mail or SNMP, run 'holdfast set cluster alert_mail=ADDRESS' or "
+	 "'holdfast set cluster alert_snmp=HOST' first.",
+	 NULL, cli_alert_test, NULL},
 	{"certificate show", "", 0, 0, "print the certificate of the cluster's authority",
 	 "A browser or 'curl --cacert' that trusts this certificate accepts the web UI and the "
 	 "REST API on every node and floating IP.",
@@ -912,7 +916,7 @@ const struct cli_command cli_commands[] = {
 	 "restore, no replica is assumed to be in sync. To rebuild one node of a running cluster, "
 	 "use 'holdfast node replace'.",
 	 restore_options, cli_run_archive_tool, NULL},
-	{"report", "[FILE]", 0, 1, "collect logs and diagnostics from all nodes for support",
+	{"report", "[FILE]", 0, 1, "collect logs and diagnostics from all nodes",
 	 "The archive contains the configuration, status, events, journal, "
 	 "versions and network state of each reachable node, with secrets "
 	 "removed. FILE may be a directory (default: the current one), or - "

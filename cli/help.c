@@ -92,7 +92,7 @@ static const struct {
 	{"Setup and configuration",
 	 {"setup", "join", "config", "disk", "token", "certificate", "keygen", "backup",
 	  "restore"}},
-	{"Testing and support", {"simulate", "drill", "report", "version", "help"}},
+	{"Testing and support", {"simulate", "drill", "alert", "report", "version", "help"}},
 	{"Migration from Pacemaker, keepalived or CLUSTERPRO", {"import", "observe", "cutover"}},
 };
 

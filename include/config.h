@@ -471,8 +471,11 @@ struct config {
 	struct account_config accounts[ACCOUNTS_MAX];
 	struct token_config tokens[TOKENS_MAX];
 	uint64_t planned_grace_us; /* How long planned work causes no alert. */
-	uint16_t channel_port;	   /* TCP port for connections between the nodes' daemons. */
-	char *script_directory;	   /* Holds the scripts for `holdfast script run`. */
+	struct {
+		char **mail, **snmp, *community; /* each may be NULL */
+	} alerts;
+	uint16_t channel_port;	/* TCP port for connections between the nodes' daemons. */
+	char *script_directory; /* Holds the scripts for `holdfast script run`. */
 	/*
 	 * For tests: a command that runs instead of power-off and reboot. If NULL, logind is used.
 	 */

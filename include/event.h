@@ -271,6 +271,7 @@ enum event_id {
 	EVENT_USER_MESSAGE = 522, /* written by clplogcmd; arg[0] is its enum event_severity */
 	EVENT_DRILL_PASSED = 523, /* `holdfast drill` has ended; arg[0] is the outage */
 	EVENT_DRILL_FAILED = 524,
+	EVENT_ALERT_TEST = 529,
 	/* 6xx: monitors; arg[0] is the monitor's index */
 	EVENT_MONITOR_NORMAL = 600,
 	EVENT_MONITOR_CAUTION = 601,

@@ -22,7 +22,7 @@ Source0:        @URL@holdfast-%{version}.tar.gz
 BuildRequires:  gcc >= 11, make, clang, llvm, pkgconfig, pam-devel, (sg3_utils-devel or libsgutils-devel)
 @RPM_BUILD_REQUIRES@
 Recommends:     rsync
-Suggests:       python3 libpq
+Suggests:       python3 libpq net-snmp-utils
 Requires:       systemd
 
 %description
@@ -120,7 +120,7 @@ systemd-sysusers holdfast-rest.conf || :
 %dir /etc/holdfast
 %{_unitdir}/holdfast-drill.*
 %{_unitdir}/holdfast-nfs.service
-%{_unitdir}/holdfast-notify.service
+%{_unitdir}/holdfast-notify.*
 %{_unitdir}/holdfast-reboot.*
 %{_unitdir}/holdfast-shutdown.service
 %{_unitdir}/holdfast-verify.*
@@ -153,6 +153,7 @@ systemd-sysusers holdfast-rest.conf || :
 /usr/share/bash-completion/completions/holdfast
 /usr/share/bash-completion/completions/holdfast-witness
 /usr/share/ansible/roles/holdfast
+/usr/share/snmp/mibs/HOLDFAST-MIB.txt
 /usr/share/doc/holdfast
 /usr/share/fish/vendor_completions.d/holdfast.fish
 /usr/share/fish/vendor_completions.d/holdfast-witness.fish

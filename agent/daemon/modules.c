@@ -9,6 +9,7 @@
 #include "agent/daemon/modules.h"
 
 #include "agent/daemon/agent.h"
+#include "agent/daemon/alert_settings.h"
 #include "agent/daemon/api/config_txn.h"
 #include "agent/daemon/api/handler.h"
 #include "agent/daemon/fence/fence.h"
@@ -257,7 +258,13 @@ static ha_time get_api_deadline(const struct agent *agent)
  * Modules are called in the order of this table, which therefore also determines the order of the
  * events that they post.
  */
+static void reload_alert_settings(struct agent *agent)
+{
+	alert_settings_publish(agent->ctx.config);
+}
+
 static const struct module_ops module_table[] = {
+	{.reload = reload_alert_settings},
 	{.deadline = get_arbiter_deadline,
 	 .run_timers = run_arbiter_timers,
 	 .reload = reload_arbiter_config},

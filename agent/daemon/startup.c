@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Start-up and teardown of the daemon. Every error that prevents a start is logged. */
 #include "agent/daemon/agent.h"
+#include "agent/daemon/alert_settings.h"
 #include "agent/daemon/api/config_txn.h"
 #include "agent/daemon/peer/arbiter_ping.h"
 #include "agent/daemon/peer/proxy_client.h"
@@ -201,6 +202,8 @@ static int start_cluster_transports(struct agent *agent)
 		r = volumes_new(&agent->ctx, &lan->keys, &agent->volumes);
 	if (r >= 0)
 		r = databases_new(&agent->ctx, &lan->keys, &agent->databases);
+	if (r >= 0)
+		alert_settings_publish(agent->ctx.config);
 	agent_record_identity(agent, &lan->keys);
 	hb_keys_wipe(&lan->keys);
 	return r;

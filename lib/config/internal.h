@@ -65,6 +65,8 @@ extern const struct config_type config_type_disk_id, config_type_endpoints, conf
 extern const struct config_type config_type_size, config_type_instant, config_type_lvm_name,
 	config_type_text, config_type_notes, config_type_sealed, config_type_pair_mode,
 	config_type_account_name, config_type_token_role, config_type_units;
+extern const struct config_type config_type_mail_addresses, config_type_snmp_receivers,
+	config_type_snmp_community;
 extern const struct config_type config_type_witness_key, config_type_witness_port;
 extern const struct config_type config_type_quorum_loss, config_type_start_final,
 	config_type_stop_final, config_type_monitor_final;

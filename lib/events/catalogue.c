@@ -687,6 +687,8 @@ static const struct event_info catalogue[] = {
 	 "the failover test of group {group} has passed, with an outage of {0time}{text}"},
 	{EVENT_DRILL_FAILED, EVENT_WARNING, "drill-failed", {NULL},
 	 "the failover test of group {group} has failed{text}"},
+	{EVENT_ALERT_TEST, EVENT_INFO, "alert-test", {NULL},
+	 "{origin} asks each node to send a test alert{text}"},
 	{EVENT_MONITOR_NORMAL, EVENT_NOTICE, "monitor-normal", {"monitor", "previous status"},
 	 "monitor {0monitor} passed on {node} (previous status: {1status}){text}"},
 	{EVENT_MONITOR_CAUTION, EVENT_WARNING, "monitor-caution", {"monitor", "previous status"},

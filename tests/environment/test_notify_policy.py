@@ -90,7 +90,7 @@ class Notifiers:
         self.run(5)
 
     def start(self, node):
-        def send(_, message):
+        def send(_command, _status, message):
             succeeded = self.program(node)
             self.sent += [(node, message)] * succeeded
             return succeeded
@@ -99,7 +99,8 @@ class Notifiers:
         module.update(
             STATE_FILE=self.directory / node,
             clock=lambda: self.now,
-            run_notify_program=send,
+            list_channels=lambda: {'program': []},
+            run_program=send,
             call_daemon=lambda method, **parameters: self.call(node, method, parameters),
         )
         self.running[node] = module['Incidents']()

@@ -54,6 +54,7 @@ VALUES = {
         late_warning = "90%"; flap_limit = 7; flap_window = "7s"; failure_expiry = "2s";
         quarantine = "2s"; quarantine_max = "2s"; planned_grace = "3s"; manual_mode = true;
         watchdog = "/dev/emulated/watchdog"; watchdog_timeout = "2s";
+        alert_mail = [ "root" ]; alert_snmp = [ "127.0.0.1" ]; alert_snmp_community = "word";
         configure_group = "adm"; offered_units = [ "spare@a.service" ];''',
     'agent': '''key_file = "/a/key"; state_directory = "/a/state"; run_directory = "/a/run";
         socket = "/a/socket"; script_directory = "/a/scripts"; power_command = "/usr/bin/true";

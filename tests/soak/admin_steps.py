@@ -35,6 +35,7 @@ EXCLUDED_COMMANDS = {
     'needs files that differ; see tests/e2e/test_standby.py': 'service check, service sync',
     'is group restart or resource restart; see tests/e2e/test_settings.py': 'service restart',
     'needs the API server; see tests/e2e/test_first_cluster.py': 'certificate',
+    'needs a mail server; see tests/e2e/test_alert_channels.py': 'alert',
     'needs a database; see make soak T=postgres': 'postgres',
     'needs a witness without `join`; see tests/e2e/test_witness.py': 'config ticket',
     'needs a second cluster; see tests/e2e/test_site_failover.py': 'site',

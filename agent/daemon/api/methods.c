@@ -9,6 +9,7 @@
 #include "lib/util/utf8.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -91,6 +92,18 @@ static void method_alert_record(struct varlink_call *call, json_t *parameters, v
 		       field_get_string(parameters, "subject"));
 	api->ctx->log_event(api->ctx, &event);
 	varlink_reply(call, NULL);
+	api->ctx->run_iteration(api->ctx);
+}
+
+static void method_alert_test(struct varlink_call *call, json_t *, void *userdata)
+{
+	struct api *api = userdata;
+	char incident[16];
+
+	(void)snprintf(incident, sizeof incident, "%02x%08" PRIx32, api->ctx->self,
+		       (uint32_t)clock_boottime().us);
+	context_log_event(api->ctx, EVENT_ALERT_TEST, 0, 0, incident);
+	varlink_reply(call, json_pack("{s:s}", "incident", incident));
 	api->ctx->run_iteration(api->ctx);
 }
 
@@ -193,6 +206,7 @@ static const struct varlink_method methods[] = {
 	{METHOD("FenceCycle"), VARLINK_ACCESS_OPERATE, method_fence_action},
 	{METHOD("FenceConfirm"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("ScriptRun"), VARLINK_ACCESS_OPERATE, method_script_run},
+	{METHOD("AlertTest"), VARLINK_ACCESS_OPERATE, method_alert_test},
 	{METHOD("AlertRecord"), VARLINK_ACCESS_ADMIN, method_alert_record},
 	{METHOD("LogMessage"), VARLINK_ACCESS_ADMIN, method_log_message},
 	{METHOD("VolumeList"), VARLINK_ACCESS_VIEW, forward_short_query},

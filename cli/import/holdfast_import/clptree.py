@@ -39,7 +39,7 @@ REASONS = [
         ('webmgr', 'WebManager settings are not applied. Use holdfast(8) or the Holdfast web UI'),
         ('webalert', EVENTS_REASON),
         ('cluster/messages', EVENTS_REASON),
-        ('cluster/mail', 'email alerts must be configured separately. See holdfast-notify(7)'),
+        ('cluster/mail', 'for email alerts, set cluster.alert_mail. See holdfast-notify(7)'),
         ('cluster/snmp', "SNMP is not supported. Use 'holdfast events'"),
         ('cluster/cialert', "chassis identify lamps are not supported. Use 'holdfast events'"),
         (

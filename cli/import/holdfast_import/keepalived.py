@@ -87,7 +87,7 @@ REASONS = {
     ),
     'virtual_server_group': 'load balancing (LVS) is not supported',
     'lvs_sync_daemon': 'load balancing (LVS) is not supported',
-    'smtp_alert': 'email alerts must be configured separately. See holdfast-notify(7)',
+    'smtp_alert': 'for email alerts, set cluster.alert_mail. See holdfast-notify(7)',
     'static_ipaddress': (
         "these addresses disappear when keepalived stops. Add them to the node's network "
         'configuration'
@@ -127,7 +127,7 @@ REASONS = {
         ('vrrp_strict', 'no_accept'), 'the node always accepts packets for its floating IPs'
     ),
     'dont_track_primary': 'the group moves when its link fails, unless you set link_timeout = 0',
-    'enable_traps': 'SNMP traps are not sent. See holdfast-notify(7)',
+    'enable_traps': 'for SNMP traps, set cluster.alert_snmp. See holdfast-notify(7)',
     'include': NO_FILE,
     'net_namespace': "addresses are added in the node's default network namespace",
     'global_defs': 'Holdfast has no equivalent, so this setting no longer applies',
