@@ -9,6 +9,7 @@
 #include "include/config_mounts.h"
 #include "include/fence_agents.h"
 #include "include/resource_type.h"
+#include "lib/net/return_route.h"
 #include "lib/status/command.h"
 #include "lib/util/clock.h"
 #include "lib/util/echo.h"
@@ -432,6 +433,7 @@ static void collect_resource_health(const struct request_context *req)
 {
 	const struct config *config = req->config;
 	unsigned int bit = 0; /* index within the group; resources are sorted by group */
+	struct return_routes routes = {};
 
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *resource = &config->resources[i];
@@ -440,6 +442,12 @@ static void collect_resource_health(const struct request_context *req)
 
 		bit = i > 0 && resource[-1].group == resource->group ? bit + 1 : 0;
 		group->n_resources++;
+		if (resource->fip && !group->one_way && node_mask_has(group->allowed, req->self)) {
+			int link = return_route_find_missing(&routes, resource->fip);
+
+			group->one_way = link ? resource->name : NULL;
+			group->one_way_table = return_route_choose_table(link);
+		}
 		group->late_writers |= find_possible_disk_writers(req, i);
 		for (uint8_t n = 0; n < config->n_nodes; n++)
 			if (node_mask_has(req->health->view.members, n) &&

@@ -11,6 +11,7 @@
 #include "include/fence.h"
 #include "include/resource.h"
 #include "include/status.h"
+#include "lib/net/return_route.h"
 #include "lib/util/dry_run.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"
@@ -22,6 +23,27 @@
 #include <sysexits.h>
 
 /* ---- check: report all problems of a file ---- */
+
+static void check_return_routes(const struct config *config, struct config_report *report)
+{
+	const int self = config_find_local_node(config);
+	struct return_routes routes = {};
+
+	for (uint16_t i = 0; self >= 0 && i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+		const struct group_config *g = &config->groups[r->group];
+		int link = r->fip && memchr(g->nodes, self, g->n_nodes)
+				   ? return_route_find_missing(&routes, r->fip)
+				   : 0;
+
+		if (link)
+			config_warning(report, CONFIG_RESOURCE, r,
+				       "its interface has no gateway, so only its own subnet may "
+				       "reach it. For other clients: " RETURN_ROUTE_REMEDY,
+				       r->name, return_route_choose_table(link),
+				       return_route_choose_table(link));
+	}
+}
 
 static json_t *time_estimate_to_json(const struct config_span *span)
 {
@@ -192,6 +214,7 @@ int config_check_main(int argc, char **argv)
 	if (config && !file_only) {
 		config_ping_arbiters(config, false, &report);
 		config_check_interfaces(config, &report);
+		check_return_routes(config, &report);
 		config_check_fips_probeable(config, &report);
 		config_check_quorum_device(config, &report);
 		if (argc > 3)

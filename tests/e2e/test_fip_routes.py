@@ -1,12 +1,13 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests the routes and routing rules that belong to floating IPs (docs/design/operations.md,
 G25)."""
+import shlex
 import signal
 import subprocess
 
 import pytest
 
-from lib import VIP, VIP6, check, check_single_owner, other_node, report, sh
+from lib import BIN, VIP, VIP6, Cluster, check, check_single_owner, other_node, report, sh
 from test_configuration import ConfigCluster
 from test_hot_restart import kill_and_start
 from test_bpf_datapath import check_no_request_lost, wait_datapath_ready
@@ -106,3 +107,36 @@ routes = "default via fd90::254"; }} ); }} )'''
     )
     check_single_owner(w, since, w.now())
     report(f'moved with their address; longest silence before that {longest_gap:.0f} ms')
+
+
+def test_address_without_a_route_back(use_cluster):
+    """The client is the gateway of both networks, and has an address in a remote one."""
+    c = ConfigCluster(links=2)
+    address, remote = c.address('c', 1).rpartition('.')[0] + '.100', '198.51.100.7'
+    c.groups = f'''( {{ name = "web"; resources = (
+  {{ type = "fip"; name = "back"; address = "{address}/24"; }} ); }} )'''
+    use_cluster(c)
+    Cluster.up(c)
+    owner = c.wait_group('n1', 'web')['current']
+    c.ip('c', f'address add {remote}/32 dev lo')
+
+    def list_notes(node):
+        return [p for p in c.status(node)['verdict']['problems'] if p['code'] == 'no-return-route']
+
+    def reaches(source):
+        ping = 'ping', '-c1', '-W1', '-I', source, address
+        return c.run_in('c', *ping, check=False).returncode == 0
+
+    assert not list_notes(owner)
+    for node in c.names:
+        c.ip(node, f'route add default via {c.address("c", 0)}')
+        c.run_in(node, 'sysctl', 'net.ipv4.conf.all.rp_filter=1')
+    assert reaches(c.address('c', 1)) and not reaches(remote)
+    assert all(map(list_notes, c.names))
+    command = list_notes(owner)[0]['remedy'].partition('holdfast ')[2]
+    checked = c.run_in(owner, f'{BIN}/holdfast', 'config', 'check', f'{c.dir}/{owner}/conf')
+    assert command in ' '.join((checked.stdout + checked.stderr).split())
+
+    c.cli(owner, *shlex.split(command.replace('GATEWAY', c.address('c', 1))))
+    c.wait('the remote client', lambda: reaches(remote))
+    assert reaches(c.address('c', 1)) and not any(map(list_notes, c.names))

@@ -5,6 +5,7 @@
  */
 #include "agent/manager/report/health.h"
 
+#include "lib/net/return_route.h"
 #include "lib/util/parse.h"
 
 #include <stdio.h>
@@ -935,6 +936,16 @@ static void check_unmet_prerequisites(const struct health_input *input,
 	}
 }
 
+/* This is only a note, because many networks have no remote clients. */
+static void check_return_route(const struct health_group *g, struct health_report *report)
+{
+	if (g->one_way)
+		health_add(report, PROBLEM_NO_RETURN_ROUTE, g->name,
+			   "the interface of floating IP %s has no gateway, so only its own subnet "
+			   "may reach it\nFor other clients: " RETURN_ROUTE_REMEDY,
+			   g->one_way, g->one_way, g->one_way_table, g->one_way_table);
+}
+
 static void check_standby_differences(const struct health_input *input,
 				      const struct health_group *g, struct health_report *report)
 {
@@ -1048,6 +1059,7 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 		check_group_running(input, &input->groups[g], ret);
 		check_leak(input, &input->groups[g], ret);
 		check_standby_differences(input, &input->groups[g], ret);
+		check_return_route(&input->groups[g], ret);
 		if (input->groups[g].local_data)
 			health_add(ret, PROBLEM_LOCAL_DATA, input->groups[g].name,
 				   "group %s has separate data on each node (local_data)",

@@ -200,7 +200,9 @@ struct health_group {
 	bool failed_has_journal;   /* That resource runs programs whose output is in the journal. */
 	const char *blind_monitor; /* A resource whose monitor always reports "running", or NULL. */
 	const char *undeclared_guest; /* A resource that needs the key `guests` (G34b), or NULL. */
-	const char *exposed_disk;     /* A disk with neither a reservation nor fencing, or NULL. */
+	const char *one_way;	    /* A floating IP without a route back on this node, or NULL. */
+	unsigned int one_way_table; /* A routing table for that route. */
+	const char *exposed_disk;   /* A disk with neither a reservation nor fencing, or NULL. */
 	/* Name of a resource of the running group that a command has stopped, or "". */
 	char stopped[NAME_SIZE];
 	uint16_t n_stopped;   /* Number of resources that a command has stopped. */
