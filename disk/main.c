@@ -66,7 +66,8 @@ static const char usage[] =
 	"Used by holdfast(8), with JSON output, and by udev(7). Names: name, cluster, force.\n\n"
 	"       holdfast-disk audit device=DEVICE [NAME=VALUE...]\n"
 	"Prints the problems of the multipath, iSCSI and LVM settings below a device.\n"
-	"Names: lvm, reservation, quorum, timeout_us, exposed, cluster, node, machine, others.\n\n"
+	"Names: lvm, reservation, quorum, timeout_us, exposed, foreign, cluster, node, machine, "
+	"others.\n\n"
 	"       holdfast-disk reservable device=DEVICE cluster=NAME [others=DEVICES]\n"
 	"Exits with 0 if the device can be reserved, and with 9 if it has no reservations or\n"
 	"shares a LUN with one of the DEVICES, which are separated by newlines.\n\n"
@@ -299,23 +300,19 @@ static int run_audit_command(char **args)
 	struct exposure e = {.cluster = "", .node = "", .others = "", .machine = ""};
 	const char *timeout = "0";
 	const struct argument all[] = {
-		{"device=", &a.device, NULL},
-		{"timeout_us=", &timeout, NULL},
-		{"lvm=", NULL, &a.lvm},
-		{"reservation=", NULL, &a.reservation},
-		{"quorum=", NULL, &a.quorum},
-		{"exposed=", NULL, &e.exposed},
-		{"cluster=", &e.cluster, NULL},
-		{"node=", &e.node, NULL},
-		{"others=", &e.others, NULL},
-		{"machine=", &e.machine, NULL},
-		{0},
+		{"device=", &a.device, NULL},	{"timeout_us=", &timeout, NULL},
+		{"lvm=", NULL, &a.lvm},		{"reservation=", NULL, &a.reservation},
+		{"quorum=", NULL, &a.quorum},	{"exposed=", NULL, &e.exposed},
+		{"foreign=", NULL, &e.foreign}, {"cluster=", &e.cluster, NULL},
+		{"node=", &e.node, NULL},	{"others=", &e.others, NULL},
+		{"machine=", &e.machine, NULL}, {0},
 	};
 
 	if (!parse_arguments(args, all) || !a.device ||
 	    parse_u64(timeout, 0, UINT64_MAX, &a.timeout_us) < 0)
 		return -1;
-	(void)audit_storage_stack(&a);
+	if (!e.foreign)
+		(void)audit_storage_stack(&a);
 	e.device = a.device;
 	e.lvm = a.lvm;
 	if (*e.node && geteuid() == 0)
@@ -534,7 +531,7 @@ int main(int argc, char **argv)
 		r = run_audit_command(argv + 2);
 	else if (argc > 1 && strcmp(argv[1], "reservable") == 0)
 		r = run_reservable_command(argv + 2);
-	else if (argc > 2 && strcmp(argv[1], "paths") == 0)
+	else if (argc > 1 && strcmp(argv[1], "paths") == 0)
 		r = paths_run_monitor(argv + 2, STDIN_FILENO);
 	else if (argc > 2 && strcmp(argv[1], "bind") == 0)
 		r = run_bind_command(argv[2], argv + 3);

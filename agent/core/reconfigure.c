@@ -181,6 +181,7 @@ static void migrate_group_state(const struct core *old, struct core *c, const st
 			continue;
 		c->groups.entries[g] = old->groups.entries[map->group[g]];
 		c->groups.entries[g].failed_by = 0; /* Monitor indexes may have changed. */
+		c->groups.entries[g].released_at = HA_TIME_ZERO; /* So may the addresses (G29). */
 		c->groups.entries[g].first = first;
 		c->groups.entries[g].n = n;
 		remap_stopped_bits(old, c, map, g);

@@ -475,8 +475,10 @@ static void collect_resource_health(const struct request_context *req)
 		}
 		if (!group->undeclared_guest && needs_guest_declaration(req, i))
 			group->undeclared_guest = resource->name;
-		if (!group->exposed_disk && config_is_disk_exposed(config, resource))
+		if (!group->exposed_disk && config_is_disk_exposed(config, resource)) {
 			group->exposed_disk = resource->name;
+			group->exposed_by_agent = resource->type->get_mounted_device;
+		}
 		if (req->shm->blind_monitors[i])
 			group->blind_monitor = resource->name;
 		if (!(group->desired.stopped[bit / 8] & 1U << bit % 8))

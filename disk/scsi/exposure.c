@@ -107,7 +107,10 @@ static void audit_exposed_disk(const struct exposure *e, const struct audit *aud
 {
 	char errmsg[DISK_ERRMSG_SIZE], remedy[256] = "Set reservation = true for it", text[512];
 
-	if (exposure_test_disk(e, errmsg) == UNRESERVABLE)
+	if (e->foreign)
+		(void)snprintf(remedy, sizeof remedy, "%s",
+			       "Use the type \"disk\" with reservation = true, or set up fencing");
+	else if (exposure_test_disk(e, errmsg) == UNRESERVABLE)
 		(void)snprintf(remedy, sizeof remedy,
 			       "It cannot be reserved (%s), so set up fencing, as the "
 			       "fencing guide describes",

@@ -28,6 +28,7 @@ struct exposure {
 	/* The devices that other nodes may use meanwhile, one on each line. */
 	const char *others;
 	const char *machine; /* the node's key of that name, or "" */
+	bool foreign;	     /* An OCF agent mounts the device, and cannot reserve it. */
 	bool exposed;	     /* config_is_disk_exposed() */
 };
 

@@ -366,10 +366,8 @@ int paths_run_monitor(char **targets, int fd)
 
 	while (targets[w.n])
 		w.n++;
-	if (w.n == 0)
-		return -1;
-	w.targets = all = calloc(w.n, sizeof *all);
-	results = mmap(NULL, w.n * sizeof *results, PROT_READ | PROT_WRITE,
+	w.targets = all = calloc(w.n + 1, sizeof *all);
+	results = mmap(NULL, (w.n + 1) * sizeof *results, PROT_READ | PROT_WRITE,
 		       MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (!all || results == MAP_FAILED)
 		return DISK_FAILED;

@@ -215,9 +215,12 @@ bool config_is_disk_exposed(const struct config *config, const struct resource_c
 	if (config->takeover == TAKEOVER_FENCE || config_is_manual_mode(config) ||
 	    group->n_nodes < 2 || group->accept_split_brain_risk)
 		return false;
-	return resource->type && resource->type->shared_disk &&
-	       resource->type->shared_disk(resource, &disk) && !disk.reservation &&
-	       !is_on_volume(config, resource);
+	if (!resource->type || is_on_volume(config, resource))
+		return false;
+	if (resource->type->get_mounted_device)
+		return resource->type->get_mounted_device(resource);
+	return resource->type->shared_disk && resource->type->shared_disk(resource, &disk) &&
+	       !disk.reservation;
 }
 
 bool config_lease_suffices(const struct config *config, uint16_t group)

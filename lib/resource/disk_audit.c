@@ -192,6 +192,24 @@ static void add_exposure_arguments(struct env_builder *b, const struct config *c
 	env_add(b, "others=%s", others ?: "");
 }
 
+static bool is_exposed_agent(const struct config *config, const struct resource_config *r)
+{
+	return r->type->get_mounted_device && config_is_disk_exposed(config, r);
+}
+
+static void start_agent_audit(struct audit_job *job, const char *program,
+			      const struct config *config, const struct resource_config *r)
+{
+	const int node = config_find_local_node(config);
+	struct env_builder b = begin_audit_argv(program, r->type->get_mounted_device(r), 0);
+
+	env_add(&b, "foreign=true");
+	if (node >= 0)
+		add_exposure_arguments(&b, config, r, &config->nodes[node]);
+	job->resource = r;
+	start_audit_job(job, &b, APPLY_US);
+}
+
 static void start_resource_audit(struct audit_job *job, const char *program,
 				 const struct config *config, const struct resource_config *r,
 				 ha_time deadline)
@@ -232,6 +250,9 @@ static void audit_resources(const struct config *config, const bool selected[RES
 			if (selected[i] && is_shared_disk(config, &config->resources[i]))
 				start_resource_audit(&jobs[n++], program, config,
 						     &config->resources[i], deadline);
+			else if (selected[i] && is_exposed_agent(config, &config->resources[i]))
+				start_agent_audit(&jobs[n++], program, config,
+						  &config->resources[i]);
 		for (size_t k = 0; k < n; k++)
 			collect_audit_findings(config, &jobs[k], mode, report);
 	}
@@ -272,6 +293,13 @@ void disk_audit_all(const struct config *config, bool needs_disks, struct config
 
 /* ---- config apply ---- */
 
+static bool is_declared_physical(const struct config *config, const char *node)
+{
+	int index = config_find_node(config, node);
+
+	return index >= 0 && config->nodes[index].machine == MACHINE_PHYSICAL;
+}
+
 static bool is_disk_unchanged(const struct config *from, const struct config *to,
 			      const struct resource_config *r, const char *node)
 {
@@ -281,8 +309,11 @@ static bool is_disk_unchanged(const struct config *from, const struct config *to
 
 	if (!old || old->type != r->type || !may_run_on(from, old, node))
 		return false;
-	if (config_is_disk_exposed(to, r) && !config_is_disk_exposed(from, old))
+	if (config_is_disk_exposed(to, r) && !is_declared_physical(to, node) &&
+	    (!config_is_disk_exposed(from, old) || is_declared_physical(from, node)))
 		return false;
+	if (r->type != &resource_disk)
+		return true;
 	old_priv = old->priv;
 	return strcmp(old_priv->device, new_priv->device) == 0 && old_priv->lvm == new_priv->lvm &&
 	       (old_priv->reservation || !new_priv->reservation);
@@ -302,8 +333,8 @@ void disk_audit_list_changes(const struct config *from, const struct config *to,
 	for (uint16_t i = 0; i < to->n_resources; i++) {
 		const struct resource_config *r = &to->resources[i];
 
-		if (r->type == &resource_disk && may_run_on(to, r, node) &&
-		    !is_disk_unchanged(from, to, r, node))
+		if ((r->type == &resource_disk || is_exposed_agent(to, r)) &&
+		    may_run_on(to, r, node) && !is_disk_unchanged(from, to, r, node))
 			n += (size_t)snprintf(ret + n, DISK_AUDIT_LIST_SIZE - n, ",%u", i);
 	}
 }

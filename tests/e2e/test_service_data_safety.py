@@ -94,6 +94,22 @@ def test_existing_disk_of_virtual_machines_is_a_problem_until_it_is_reserved(use
     c.refuses('holdfast set data reservation=false --yes', 'n2 is a virtual machine')
 
 
+def test_disk_that_an_agent_mounts_needs_the_same_protection(use_cluster):
+    c = boot(use_cluster)
+    c.add_watchdogs()
+    group = f'''groups = ( {{ name = "old"; resources = ( {{ type = "ocf"; name = "data";
+      agent = "ocf:heartbeat:Filesystem";
+      parameters = {{ device = "{DISK}"; directory = "/srv/old"; fstype = "ext4"; }}; }} ); }},'''
+    config = CLUSTER.replace('groups = (', group)
+    c.on_hosts('mkdir /srv/old')
+    c.run('n2', 'ln -sf true /usr/bin/systemd-detect-virt')
+    c.create_cluster(config.replace('name = "c";', 'name = "c"; watchdog = true;'), status=1)
+    c.wait_for('n1', '{ holdfast status --json || true; } | grep disk-unprotected')
+    c.run('n1', 'holdfast set node:n2 machine=physical --yes')
+    c.wait_healthy()
+    c.refuses('holdfast unset node:n2 machine --yes', 'n2 is a virtual machine', 'type "disk"')
+
+
 def test_unknown_application_keeps_what_it_has_not_synced(use_cluster):
     c = boot(use_cluster).create_cluster(CLUSTER)
     c.emulate_reservations()

@@ -40,6 +40,12 @@ story a paused group resumes only when all nodes have the new configuration
 	for n in all: wait 1s; g0 nowhere; $n takes the change
 	within 1s g0 on n1
 
+story a new configuration may have new addresses, so a handover saves no probe for duplicates (G29)
+	g0 was moved to n1; proven[n1]; all prepare the change
+	n0 submits GROUP_PAUSE; within 100ms g0 nowhere; the change is agreed on
+	for n in all: $n takes the change
+	within 100ms g0 on n1; not proven[n1]
+
 story a paused group resumes on its node although it also runs unmanaged on another (G22)
 	cluster of 3; wait 2s; g0 on n0
 	all prepare the change; n0 requests GROUP_PAUSE -> ACCEPTED; wait 1s; g0 nowhere

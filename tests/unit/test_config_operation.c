@@ -223,7 +223,7 @@ TEST(decisions_of_root_cannot_be_undone)
 
 TEST(the_replicas_of_a_database_need_root)
 {
-	(void)snprintf(text, sizeof text, "%s",
+	(void)snprintf(text, sizeof text, "%.*s", (int)sizeof text - 1,
 		       read_file_text("tests/compat/samples/postgres.conf"));
 	edit_as_root("n3", "witness", "false");
 	assert_false(needs_root("db", "nodes", "n2,n1"));

@@ -116,7 +116,10 @@ static bool is_fip_unreachable(struct prereqs *prereqs, uint16_t i, bool here, h
 	const struct fip_reachability *reach = &prereqs->reach[i];
 	uint64_t us =
 		here ? link_loss_grace_us(prereqs->ctx->config->resources[i].fip) : reach->hold_us;
-	ha_time at = ha_time_add(reach->since, us);
+	/* A BGP session ends by silence, whereas a lost carrier is evidence (R7). */
+	bool scales = here && prereqs->ctx->config->resources[i].fip->routed;
+	ha_time at = ha_time_add(reach->since,
+				 ha_time_scale(us, scales ? prereqs->ctx->timeout_ratio : 1));
 	bool waits = here == reach->lost && !ha_time_reached(at, now);
 
 	if (waits)

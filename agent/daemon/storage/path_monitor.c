@@ -96,7 +96,8 @@ static int build_helper_argv(const struct daemon_context *ctx, char ***ret)
 	char program[PATH_MAX] = "";
 	struct shared_disk disk;
 	size_t n = 2;
-	bool ok;
+	bool ok, is_exposed =
+			 false; /* The helper also finds out whether this is a virtual machine. */
 
 	if (program_find_executable(DISK_PROGRAM, program) < 0)
 		program[0] = '\0';
@@ -105,6 +106,8 @@ static int build_helper_argv(const struct daemon_context *ctx, char ***ret)
 		const struct resource_config *r = &config->resources[i];
 		const struct group_config *group = &config->groups[r->group];
 
+		is_exposed |= memchr(group->nodes, ctx->self, group->n_nodes) &&
+			      config_is_disk_exposed(config, r);
 		if (memchr(group->nodes, ctx->self, group->n_nodes) && r->type->shared_disk &&
 		    r->type->shared_disk(r, &disk))
 			ok = append_disk_argument(argv, &n, i, flags[disk.lvm][disk.reservation],
@@ -113,7 +116,7 @@ static int build_helper_argv(const struct daemon_context *ctx, char ***ret)
 	if (ok && config->quorum_disk.device)
 		ok = append_disk_argument(argv, &n, STORAGE_QUORUM_TARGET, "",
 					  config->quorum_disk.device);
-	*ret = ok && n > 2 ? argv : exec_env_free(argv);
+	*ret = ok && (n > 2 || is_exposed) ? argv : exec_env_free(argv);
 	return ok ? 0 : -ENOMEM;
 }
 

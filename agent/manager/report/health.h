@@ -203,6 +203,7 @@ struct health_group {
 	const char *one_way;	    /* A floating IP without a route back on this node, or NULL. */
 	unsigned int one_way_table; /* A routing table for that route. */
 	const char *exposed_disk;   /* A disk with neither a reservation nor fencing, or NULL. */
+	bool exposed_by_agent;	    /* That disk is an OCF resource. */
 	/* Name of a resource of the running group that a command has stopped, or "". */
 	char stopped[NAME_SIZE];
 	uint16_t n_stopped;   /* Number of resources that a command has stopped. */

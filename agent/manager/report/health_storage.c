@@ -70,9 +70,11 @@ static void check_exposed_disk(const struct health_input *input, const struct he
 		health_add(report, PROBLEM_DISK_UNPROTECTED, g->name,
 			   "disk %s of group %s has neither a reservation nor fencing, so the "
 			   "virtual machine %s could overwrite it after a pause\n"
-			   "Set up fencing, or reserve the disk: "
-			   "holdfast set resource:%s reservation=true",
-			   g->exposed_disk, g->name, input->nodes[n].name, g->exposed_disk);
+			   "Set up fencing, or %s%s%s reservation=true",
+			   g->exposed_disk, g->name, input->nodes[n].name,
+			   g->exposed_by_agent ? "use the type disk for resource "
+					       : "reserve the disk: holdfast set resource:",
+			   g->exposed_disk, g->exposed_by_agent ? ", with" : "");
 		return;
 	}
 }

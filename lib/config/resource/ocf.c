@@ -215,6 +215,7 @@ static enum resource_purpose get_purpose(const struct resource_config *r)
 const struct resource_type resource_ocf = {
 	.name = "ocf",
 	.get_purpose = get_purpose,
+	.get_mounted_device = ocf_get_mounted_device,
 	.describe = describe_resource,
 	.keys = keys,
 	.priv_size = sizeof(struct ocf_priv),

@@ -49,6 +49,9 @@ const char *ocf_get_shipped_check(const struct ocf_priv *priv);
  */
 const char *ocf_get_parameter(const struct resource_config *resource, const char *name);
 
+/* Returns the device that the agent Filesystem mounts, unless DRBD or a clone arbitrates it. */
+const char *ocf_get_mounted_device(const struct resource_config *resource);
+
 /* A known bug in one of the standard OCF agents (provider "heartbeat"). */
 struct ocf_fault {
 	const char *agent;

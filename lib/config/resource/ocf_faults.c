@@ -64,6 +64,16 @@ static bool is_block_mount(const struct config *, const struct resource_config *
 	return false;
 }
 
+const char *ocf_get_mounted_device(const struct resource_config *resource)
+{
+	const char *device = get_configured_device(resource);
+
+	return is_block_mount(NULL, resource) && !resource->everywhere &&
+			       strncmp(device, "/dev/drbd", strlen("/dev/drbd")) != 0
+		       ? device
+		       : NULL;
+}
+
 static bool is_prefix_of_other_device(const struct config *config,
 				      const struct resource_config *resource)
 {
