@@ -59,7 +59,7 @@ struct resource_type {
 	 * returns false if there is none. May be NULL.
 	 */
 	bool (*shared_disk)(const struct resource_config *resource, struct shared_disk *ret);
-	/* Optional. Returns a block device that another program mounts for the resource, or NULL. */
+	/* Optional. Returns a block device that the agent of the resource mounts, or NULL. */
 	const char *(*get_mounted_device)(const struct resource_config *resource);
 
 	/*

@@ -127,6 +127,7 @@ class SharedDisk(Gateway):
 
     def adapt(self, guide):
         guide.substitute('watchdog = true', f'watchdog = "{WATCHDOG}"')
+        guide.substitute(' reservation = true;', '')
         guide.substitute('files.service', f'{self.unit}.service')
 
     def follow_guide(self):
