@@ -67,6 +67,9 @@ lab/sites: deb ## DRBD replication between two sites of two virtual machines eac
 lab/postgres: deb ## a PostgreSQL pair in virtual machines, through power cuts [POWER_CUTS=N] (root)
 	$(needs) check
 	$(call pytest_vm,postgres)
+lab/paused-owner: deb ## the owner of a shared disk is paused, and returns after its successor has written [TRIALS=4] (root)
+	$(needs) check
+	$(call pytest_vm,paused_owner)
 lab/rollback: deb ## a replica whose disk is rolled back, and a power cut that must not look like that (root)
 	$(needs) check
 	$(call pytest_vm,rollback)
