@@ -15,6 +15,7 @@ struct watchdog_thread {
 	pthread_t id;
 	sem_t started;
 	int wake_fd;
+	bool is_realtime;
 	/* The watchdog may be fed until this time; HA_TIME_NEVER while all groups are offline. */
 	_Atomic uint64_t allowed_until_us;
 
@@ -88,7 +89,6 @@ int watchdog_thread_new(struct watchdog_thread **ret)
 {
 	_cleanup_free_ struct watchdog_thread *thread = calloc(1, sizeof *thread);
 	_cleanup_close_ int fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	struct sched_param priority;
 	int r;
 
 	if (!thread || fd < 0 || sem_init(&thread->started, 0, 0) < 0)
@@ -96,9 +96,6 @@ int watchdog_thread_new(struct watchdog_thread **ret)
 	r = create_thread(thread);
 	if (r < 0)
 		return r;
-	/* SCHED_RESET_ON_FORK keeps the thread from inheriting the priority. */
-	if (sched_getparam(0, &priority) == 0 && priority.sched_priority > 0)
-		(void)pthread_setschedparam(thread->id, SCHED_RR, &priority);
 	thread->wake_fd = TAKE_FD(fd);
 	*ret = TAKE_PTR(thread);
 	return 0;
@@ -130,6 +127,11 @@ void watchdog_thread_set_input(struct watchdog_thread *thread, const struct watc
 void watchdog_thread_start(struct watchdog_thread *thread, enum watchdog_command command,
 			   const struct watchdog_policy *policy)
 {
+	struct sched_param caller;
+
+	/* The daemon gets its real-time priority after the thread has been created. */
+	if (!thread->is_realtime && sched_getparam(0, &caller) == 0 && caller.sched_priority > 0)
+		thread->is_realtime = pthread_setschedparam(thread->id, SCHED_RR, &caller) == 0;
 	thread->command = command;
 	thread->policy = *policy;
 	(void)sem_post(&thread->started);

@@ -19,7 +19,7 @@ enum watchdog_command {
 
 struct watchdog_thread;
 
-/* The thread gets the caller's real-time priority, if it has one. Returns 0 or -errno. */
+/* Returns 0 or -errno. */
 _must_check_ int watchdog_thread_new(struct watchdog_thread **ret);
 /* The result of the last command must have been collected. */
 struct watchdog_thread *watchdog_thread_free(struct watchdog_thread *thread);
@@ -28,7 +28,7 @@ int watchdog_thread_get_fd(const struct watchdog_thread *thread);
 
 /* Passes the newest input, also to a command in progress. */
 void watchdog_thread_set_input(struct watchdog_thread *thread, const struct watchdog_input *input);
-/* The result of the previous command must have been collected. */
+/* The previous result must have been collected. The thread gets the caller's priority. */
 void watchdog_thread_start(struct watchdog_thread *thread, enum watchdog_command command,
 			   const struct watchdog_policy *policy);
 /* Returns true once for each command that has ended, with the policy as it is afterwards. */
