@@ -21,7 +21,7 @@
  * it uses none of the fields for multi-site clusters.
  */
 #define WIRE_MAJOR_NO_SITES 4
-#define WIRE_MINOR	    5
+#define WIRE_MINOR	    6
 #define WIRE_HEADER_BYTES   25
 /*
  * The size of the fields that start each body: sender, incarnation, sequence number and part
@@ -54,6 +54,7 @@ enum wire_section {
 	SECTION_CONTINUITY, /* Like SECTION_MACS, this section is in every datagram. */
 	SECTION_SNAPSHOT,   /* only from a witness */
 	SECTION_LINK,	    /* only from and to a witness */
+	SECTION_HARDWARE,   /* in every datagram between data nodes */
 };
 
 _Static_assert(SECTION_END_ - SECTION_GROUPS == HB_RECORD_SECTIONS, "include/hb.h knows how many");

@@ -699,6 +699,18 @@ enum system_disk {
 	SYSTEM_DISK_COUNT_
 };
 
+/* A node's verdict about its own hardware (P20). The values are part of the wire format. */
+enum hardware_state {
+	HARDWARE_ABSENT, /* The node sends no verdict, as version 0.11.0 and witnesses do not. */
+	HARDWARE_UNKNOWN,
+	HARDWARE_SOUND,
+	HARDWARE_RECOVERED, /* It is sound, but groups have left it and do not fail back. */
+	HARDWARE_SUSPECT,
+	HARDWARE_ALARMED, /* A critical reading is being confirmed. */
+	HARDWARE_FAILING, /* The node is about to stop. */
+	HARDWARE_COUNT_
+};
+
 /*
  * Identifies a snapshot of the records by the node that wrote it, that node's incarnation and a
  * sequence number (docs/design/witness.md, WT3).
@@ -797,6 +809,7 @@ struct heartbeat_header {
 	bool knows_continuity;
 	bool may_continue;   /* An instance on the sender may outlast a lease (L32). */
 	uint8_t system_disk; /* enum system_disk */
+	uint8_t hardware;    /* enum hardware_state */
 	/* The snapshot that the sender has, if the sender is a witness without the key (WT3). */
 	struct snapshot_id snapshot;
 	uint8_t n_peers; /* entries in `peer`: all configured nodes, including the sender */

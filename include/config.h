@@ -181,6 +181,7 @@ struct fence_device_config {
 	bool check_identity;
 	/* Time limit for one attempt of an action, including reading back the power state. */
 	uint64_t timeout_us;
+	bool timeout_is_auto;
 	char **parameters; /* "name=value", NULL-terminated; NULL: none */
 	char **secrets;	   /* "name=file": the value is the first line of the file */
 };
@@ -204,6 +205,14 @@ struct fence_outlet {
 	char plug[FENCE_PLUG_MAX + 1]; /* "" if the device's parameters select the target. */
 };
 
+/* The value of "auto" for priority_delay and a device's timeout: 20 s and a margin (X43). */
+#define CONFIG_FENCE_AUTO_US (30 * USEC_PER_SEC)
+/* The defaults of version 0.11.0, which mean "auto" too. */
+#define CONFIG_FORMER_PRIORITY_US      (5 * USEC_PER_SEC)
+#define CONFIG_FORMER_FENCE_TIMEOUT_US (20 * USEC_PER_SEC)
+/* The least time that a power-on gets. Some BMCs refuse it for a minute after a power-off (X40). */
+#define CONFIG_FENCE_POWER_ON_US (90 * USEC_PER_SEC)
+
 struct fencing_config {
 	/*
 	 * The value of the setting `action`: 0 for "reboot", 1 for "off". With "reboot", the node
@@ -212,6 +221,7 @@ struct fencing_config {
 	uint8_t off;
 	uint8_t retries;
 	uint64_t retry_wait_us, priority_us, check_interval_us;
+	bool priority_is_auto;
 	uint8_t n_devices;
 	struct fence_device_config devices[FENCE_DEVICES_MAX];
 	unsigned int line; /* line of the section in the file, or 0 if it is absent */
@@ -750,6 +760,8 @@ uint64_t config_fence_level_timeout_us(const struct config *config, uint8_t node
  */
 bool config_explain_fence_race(const struct config *config, uint8_t target, unsigned int off_s,
 			       char *ret, size_t size);
+/* Returns the priority_delay for devices that need `off_s` seconds, or 0 if it has no effect. */
+unsigned int config_advise_priority_delay_s(const struct config *config, unsigned int off_s);
 /*
  * Lists the outlets of a fencing level. A list of plugs ("pdu:1,2", or the same in the parameter
  * `plug`) yields one outlet per plug, because many fence agents act on only one entry of a list.

@@ -141,6 +141,8 @@ extern const struct config_type config_type_command, config_type_interfaces, con
 extern const struct config_type config_type_number8, config_type_number16, config_type_number32,
 	config_type_number64, config_type_percent, config_type_percent8, config_type_bool,
 	config_type_duration, config_type_duration_ms, config_type_duration_s;
+/* A duration or "auto". The bool at `aux_offset` tells which. */
+extern const struct config_type config_type_priority_delay, config_type_fence_timeout;
 /*
  * The value type for a volume name. It stores the volume's index in resource_config.volume
  * (uint8_t), and rejects deleted volumes.

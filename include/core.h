@@ -78,6 +78,7 @@ enum core_event_type {
 	CORE_EVENT_SNAPSHOT,	/* result of CORE_ACTION_FETCH_SNAPSHOT */
 	/* The cluster keys have changed, so the witnesses' snapshots need a new seal (WT9). */
 	CORE_EVENT_KEYS_CHANGED,
+	CORE_EVENT_HARDWARE, /* The verdict about this node's hardware has changed (P20). */
 	CORE_EVENT_TYPE_COUNT_
 };
 
@@ -244,6 +245,9 @@ struct core_event {
 			uint8_t state;	  /* enum system_disk */
 			const char *text; /* the device and its error, or NULL */
 		} system_disk;
+		struct {
+			uint8_t state; /* enum hardware_state */
+		} hardware;
 		struct {
 			uint8_t kind;	/* enum request_kind */
 			uint8_t target; /* node or NODE_NONE */
@@ -897,6 +901,7 @@ struct core_peer_info {
 	struct connectivity connectivity;
 	bool store_failed;   /* The peer's last write of its state file has failed. */
 	uint8_t system_disk; /* enum system_disk, from the peer's newest heartbeat */
+	uint8_t hardware;    /* enum hardware_state, likewise */
 	bool lacks_lease; /* The peer has no lease now, because grants reach it too late (L21). */
 	/* The round-trip time to the peer if it is too long for lease renewal (L20), or else 0. */
 	uint64_t delay_us;

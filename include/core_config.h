@@ -362,6 +362,9 @@ struct core_config {
 	uint64_t fence_retry_wait_us;
 	/* additional fence delay for the lower-priority half of an even split (X10) */
 	uint64_t fence_priority_us;
+	/* what version 0.11.0 makes of the same setting, if that differs; otherwise 0 (X43) */
+	uint64_t fence_former_priority_us;
+	uint64_t fence_power_on_us; /* the least time that a power-on gets (X40) */
 	/* how long both halves of an even split wait for each other to return (X10) */
 	uint64_t fence_grace_us;
 	struct core_node_config nodes[NODES_MAX];

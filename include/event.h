@@ -369,6 +369,11 @@ enum event_id {
 	EVENT_STORAGE_HANDOVER = 874,
 	EVENT_STORAGE_WAIT = 875,
 	EVENT_MACHINE_PAUSABLE = 876,
+	/* The first argument of these three is an enum hardware_condition (P20). */
+	EVENT_HARDWARE_WARNING = 880,
+	EVENT_HARDWARE_CRITICAL = 881,
+	EVENT_HARDWARE_RECOVERED = 882,
+	EVENT_HARDWARE_MOVE = 883, /* A group leaves a node that is about to stop (G110). */
 };
 
 /* The contents of EVENT_DISK_PATHS and EVENT_DISK_PATHS_FAILED. */

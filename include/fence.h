@@ -10,6 +10,7 @@
 
 #include "include/config.h"
 #include "include/fence_evidence.h"
+#include "include/proc.h"
 
 #include <stdbool.h>
 
@@ -29,9 +30,10 @@ enum fence_op {
 	FENCE_OP_CYCLE,
 	/* Checks parameters, credentials and reachability; changes no power state. */
 	FENCE_OP_TEST,
-	FENCE_OP_STATUS, /* reads the power state; logs no event */
-	FENCE_OP_DIAG,	 /* sends a diagnostic interrupt; used by final actions only */
-	FENCE_OP_CHECK,	 /* the periodic check */
+	FENCE_OP_STATUS,  /* reads the power state; logs no event */
+	FENCE_OP_DIAG,	  /* sends a diagnostic interrupt; used by final actions only */
+	FENCE_OP_CHECK,	  /* the periodic check */
+	FENCE_OP_SENSORS, /* has a failed step for each fault that the BMC reports (P20) */
 	FENCE_OP_COUNT_
 };
 /* Returns the operation's name on the fence process's command line. */
@@ -43,8 +45,6 @@ _must_check_ int fence_op_from_string(const char *name);
  * response time of a device that is too slow.
  */
 #define FENCE_TEST_TIMEOUT_FACTOR 3
-/* The least time that a power-on gets. Some BMCs refuse it for a minute after a power-off (X40). */
-#define FENCE_POWER_ON_US (90 * USEC_PER_SEC)
 /* Returns how long the fence process may take for one fencing level, in microseconds. */
 uint64_t fence_op_timeout_us(const struct config *config, uint8_t target, uint8_t level,
 			     enum fence_op op);
@@ -68,6 +68,8 @@ struct fence_identity fence_identity_parse(const char *uuid, const char *serial,
 					   const char *board_serial);
 /* Reads the identity of this machine from a directory such as /sys/class/dmi/id. */
 struct fence_identity fence_identity_read_dmi(const char *directory);
+/* Reads that directory, or the one that a test names in HOLDFAST_DMI_DIRECTORY. */
+struct fence_identity fence_identity_read_local(void);
 bool fence_identity_is_known(const struct fence_identity *identity);
 /*
  * Returns whether a fence device that reports the identity `device` controls node `target`. With
@@ -120,6 +122,22 @@ struct fence_line {
  * final result.
  */
 _must_check_ int fence_parse_result_line(const char *line, size_t n, struct fence_line *ret);
+
+/* Returns whether the device's agent has the action "sensors". */
+bool fence_device_has_sensors(const struct fence_device_config *device);
+
+struct fence_process {
+	const struct config *config;
+	const char *config_text;
+	uint8_t self, target, level; /* `level` is counted from 0. */
+	enum fence_op op;
+	int output; /* receives the result lines; the caller keeps it */
+};
+/* Starts `holdfastd --fence` as a job with a deadline. Returns the job's number, or -errno. */
+_must_check_ int fence_process_start(struct proc_jobs *jobs, const struct fence_process *process,
+				     void (*done)(uint32_t number, const struct proc_result *end,
+						  void *userdata),
+				     void *userdata);
 
 /*
  * Entry point of `holdfastd --fence [--config FILE] --node SELF TARGET LEVEL OPERATION`, which runs

@@ -187,6 +187,8 @@ static inline bool is_event_valid(const struct hb_limits *limits, const struct c
 		       e->storage.access < STORAGE_ACCESS_COUNT_;
 	case CORE_EVENT_SYSTEM_DISK:
 		return e->system_disk.state < SYSTEM_DISK_COUNT_;
+	case CORE_EVENT_HARDWARE:
+		return e->hardware.state < HARDWARE_COUNT_;
 	case CORE_EVENT_LEAK:
 		return e->leak.resource < limits->n_resources;
 	case CORE_EVENT_RESERVATION:

@@ -305,6 +305,9 @@ static bool dispatch_resource_event(struct core *c, const struct core_event *eve
 	case CORE_EVENT_STORAGE:
 		storage_loss_on_report(c, event);
 		break;
+	case CORE_EVENT_HARDWARE:
+		auto_move_on_hardware_report(c, event->hardware.state);
+		break;
 	case CORE_EVENT_SYSTEM_DISK:
 		persist_on_system_disk_report(c, event);
 		break;

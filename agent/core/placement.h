@@ -197,6 +197,8 @@ ha_time retry_online_deadline(const struct core *c, uint16_t group, uint64_t upt
 /* ---- agent/core/placement/auto_move.c: automatic moves of running groups ---- */
 /* Moves the group to a node that its clients can reach, or that its monitors prefer (G16, M9). */
 bool auto_move_to_better_node(struct core *c, uint16_t group);
+/* `state` is this node's enum hardware_state. */
+void auto_move_on_hardware_report(struct core *c, uint8_t state);
 /* Moves the group back to a node that comes earlier in its node list (G9). */
 bool auto_move_fail_back(struct core *c, uint16_t group);
 /* Moves the group together with the groups with which it must be colocated (G21). */

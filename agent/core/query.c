@@ -217,6 +217,7 @@ void core_get_peer_info(const struct core *c, uint8_t node, ha_time now, struct 
 		.connectivity = connectivity_get_report(c, node),
 		.store_failed = c->peers[node].header.store_failed,
 		.system_disk = h->system_disk,
+		.hardware = h->hardware,
 		.lacks_lease = connectivity_lacks_lease(c, node),
 		.delay_us = connectivity_excess_rtt_us(c, node, LEASE_RENEW),
 	};

@@ -85,6 +85,7 @@ static void on_event_published(const struct event_record *record, void *userdata
 	failed_start_apply_event(&agent->prereqs.failed_starts, &agent->ctx, &event);
 	restart_check_apply_event(&agent->prereqs.restart, &event);
 	system_disk_apply_event(&agent->prereqs.system_disk, &event);
+	hardware_check_apply_event(&agent->prereqs.hardware, &event);
 	standby_check_apply_event(&agent->prereqs.standby, &event);
 	observer_client_apply_event(&agent->prereqs.observer, &event);
 	network_apply_event(&agent->network, &event);
@@ -753,6 +754,7 @@ static void run_housekeeping(struct agent *agent, ha_time now)
 	agent->prereqs.storage_cut_off = fencing_is_storage_cut_off(agent->fencing);
 	prereq_check_all(&agent->prereqs);
 	system_disk_tick(&agent->prereqs.system_disk);
+	hardware_check_tick(&agent->prereqs.hardware);
 	status_shm_track_qdisk_absence(&agent->api, now);
 }
 

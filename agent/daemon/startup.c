@@ -67,6 +67,8 @@ static int load_startup_config(struct agent *agent)
 	restart_check_init(&agent->prereqs.restart, &agent->ctx, agent->files,
 			   agent->options->config_path);
 	system_disk_init(&agent->prereqs.system_disk, &agent->ctx, agent->files);
+	agent->prereqs.hardware.ctx = &agent->ctx;
+	agent->prereqs.hardware.worker = agent->files;
 	agent->prereqs.fill = (struct fill_monitor){.ctx = &agent->ctx, .worker = agent->files};
 	agent->prereqs.scan.files = apply.files = agent->files;
 	return r < 0 ? r : config_txn_new(&apply, TAKE_PTR(text), &agent->config_txn);

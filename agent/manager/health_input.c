@@ -149,6 +149,8 @@ static void collect_node_health(const struct request_context *req, uint8_t n,
 							     : config->machine == MACHINE_VIRTUAL;
 	fact->restart_problem = req->shm->nodes[n].restart_problem;
 	fact->store_failed = info.store_failed;
+	for (size_t i = 0; i < CONDITION_COUNT_; i++)
+		fact->hardware_faults[i] = req->shm->nodes[n].hardware_faults[i];
 	if (info.system_disk == SYSTEM_DISK_FAILED)
 		fact->failed_disk = req->shm->nodes[n].failed_disk;
 	collect_down_links(req, n);

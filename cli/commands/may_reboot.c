@@ -56,6 +56,18 @@ static void check_reboot_lock_free(struct reboot_check *check, const json_t *sta
 	}
 }
 
+/* Such a node may not come up again, and services may not start on it (P20). */
+static void check_system_disks(struct reboot_check *check, const json_t *status)
+{
+	const json_t *problem;
+
+	field_each (problem, field_get_object(status, "verdict"), "problems")
+		if (field_equals(problem, "code", "system-disk-full"))
+			add_blocking_reason(check,
+					    "the system disk of node %s is full. Delete files",
+					    field_get_string(problem, "object"));
+}
+
 static void check_prediction(struct reboot_check *check)
 {
 	_cleanup_json_ json_t *reply =
@@ -95,6 +107,7 @@ static void evaluate_reboot_safety(struct reboot_check *check)
 		return;
 	}
 	check_reboot_lock_free(check, status);
+	check_system_disks(check, status);
 	if (!field_get_bool(status, "quorate"))
 		add_blocking_reason(check, "node %s has no quorum",
 				    field_get_string(status, "self"));

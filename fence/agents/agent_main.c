@@ -4,6 +4,7 @@
 
 #include "fence/agents/api_internal.h"
 #include "fence/agents/deadline.h"
+#include "fence/agents/sensors.h"
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
 
@@ -515,6 +516,18 @@ static int run_identify_action(struct fence_agent_state *p, enum fence_power_com
 	return run_driver_query(p, p->driver->identify, error);
 }
 
+static int run_sensors_action(struct fence_agent_state *p, enum fence_power_command,
+			      struct fence_error *error)
+{
+	struct fence_faults faults = {0};
+	int r = p->driver->sensors(p->device, p->sequence.end, &faults, error);
+
+	for (unsigned int i = 0; r >= 0 && i < BMC_CONDITIONS; i++)
+		if (faults.text[i][0])
+			(void)printf("%s=%s\n", hardware_sensor_key(i), faults.text[i]);
+	return r;
+}
+
 static int run_certificate_action(struct fence_agent_state *p, enum fence_power_command,
 				  struct fence_error *error)
 {
@@ -549,6 +562,7 @@ static const struct {
 	[FENCE_ACTION_IDENTIFY] = {.run = run_identify_action},
 	[FENCE_ACTION_CERTIFICATE] = {.run = run_certificate_action},
 	[FENCE_ACTION_CHECK] = {.run = run_check_action},
+	[FENCE_ACTION_SENSORS] = {.run = run_sensors_action, .waits = 1},
 	[FENCE_ACTION_OFF] = {run_off_action, FENCE_CMD_OFF, 1, true, false},
 	[FENCE_ACTION_ON] = {run_on_action, FENCE_CMD_ON, 1, false, true},
 	[FENCE_ACTION_REBOOT] = {run_reboot_action, FENCE_CMD_OFF, 2, true, true},

@@ -54,6 +54,7 @@ enum fence_action {
 	FENCE_ACTION_IDENTIFY,
 	FENCE_ACTION_CERTIFICATE,
 	FENCE_ACTION_CHECK,
+	FENCE_ACTION_SENSORS,
 	FENCE_ACTION_COUNT
 };
 #define FENCE_ACTION_BIT(a) (1U << (a))
@@ -107,6 +108,7 @@ struct fence_param {
 };
 
 struct fence_args;
+struct fence_faults;
 
 /*
  * The following functions return the value that was passed for a parameter, or else its default.
@@ -189,6 +191,9 @@ struct fence_driver {
 	 * one reading, for devices that log each request as a login.
 	 */
 	int (*inspect)(void *device, ha_time until, FILE *out, enum fence_power *ret_power,
+		       struct fence_error *error);
+	/* Required with FENCE_ACTION_SENSORS. Adds each fault that the device reports. */
+	int (*sensors)(void *device, ha_time until, struct fence_faults *faults,
 		       struct fence_error *error);
 	/* Implements the action `monitor`. If this is NULL, that action reads the power state. */
 	int (*monitor)(void *device, ha_time until, struct fence_error *error);

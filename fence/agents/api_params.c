@@ -59,6 +59,7 @@ static const char *const action_names[FENCE_ACTION_COUNT] = {
 	[FENCE_ACTION_IDENTIFY] = "identify",
 	[FENCE_ACTION_CERTIFICATE] = "certificate",
 	[FENCE_ACTION_CHECK] = "check",
+	[FENCE_ACTION_SENSORS] = "sensors",
 };
 
 const char *fence_action_name(enum fence_action action)

@@ -406,6 +406,22 @@ static int ipmi_print_system_guid(void *device, ha_time until, FILE *out, struct
 	return r;
 }
 
+static int ipmi_read_sensors(void *device, ha_time until, struct fence_faults *faults,
+			     struct fence_error *error)
+{
+	struct ipmi *ipmi = device;
+	_cleanup_(close_session) ipmi_ctx_t ctx = NULL;
+	int r = open_session(ipmi, until, &ctx, error);
+	const char *failure;
+
+	if (r < 0)
+		return r;
+	failure = fence_ipmi_read_sensors(ctx, ipmi->settings.sdr_cache, faults);
+	return failure ? fence_set_error(error, false, "BMC %.100s did not report its sensors: %s",
+					 ipmi->settings.host, failure)
+		       : 0;
+}
+
 const struct fence_driver fence_ipmi_driver = {
 	.name = "fence_holdfast_ipmi",
 	.short_text = "Fence agent for IPMI, using libfreeipmi",
@@ -420,10 +436,12 @@ const struct fence_driver fence_ipmi_driver = {
 		   FENCE_ACTION_BIT(FENCE_ACTION_OFF) | FENCE_ACTION_BIT(FENCE_ACTION_ON) |
 		   FENCE_ACTION_BIT(FENCE_ACTION_REBOOT) | FENCE_ACTION_BIT(FENCE_ACTION_RESET) |
 		   FENCE_ACTION_BIT(FENCE_ACTION_CYCLE) | FENCE_ACTION_BIT(FENCE_ACTION_DIAG) |
-		   FENCE_ACTION_BIT(FENCE_ACTION_SOFT) | FENCE_ACTION_BIT(FENCE_ACTION_IDENTIFY),
+		   FENCE_ACTION_BIT(FENCE_ACTION_SOFT) | FENCE_ACTION_BIT(FENCE_ACTION_IDENTIFY) |
+		   FENCE_ACTION_BIT(FENCE_ACTION_SENSORS),
 	.device_size = sizeof(struct ipmi),
 	.check = ipmi_init_settings,
 	.read = ipmi_read_power_state,
 	.send_command = ipmi_send_chassis_control,
 	.identify = ipmi_print_system_guid,
+	.sensors = ipmi_read_sensors,
 };

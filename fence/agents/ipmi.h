@@ -26,14 +26,23 @@ struct fence_ipmi_settings {
 	int cipher; /* IPMI 2.0 cipher suite; -1: choose automatically */
 	unsigned int workarounds;
 	uint64_t login_us;
+	const char *sdr_cache; /* NULL: none */
 };
 
 /* Parses and validates the parameters, without any I/O. `ret` keeps pointers into `args`. */
 _must_check_ int fence_ipmi_parse_settings(const struct fence_args *args,
 					   struct fence_ipmi_settings *ret,
 					   struct fence_error *error);
-#define FENCE_IPMI_PARAMS 16
+#define FENCE_IPMI_PARAMS 17
 extern const struct fence_param fence_ipmi_params[FENCE_IPMI_PARAMS];
+
+struct ipmi_ctx;
+/*
+ * Reads the sensors in an open session. The BMC's list of sensors is kept in the file `cache`,
+ * unless that is NULL. Returns NULL, or a static text that describes the failure.
+ */
+const char *fence_ipmi_read_sensors(struct ipmi_ctx *session, const char *cache,
+				    struct fence_faults *faults);
 
 /* A BMC lists its cipher suites without a login, in pages of which only the last is not full. */
 #define FENCE_IPMI_SUITES_QUERY_SIZE 26

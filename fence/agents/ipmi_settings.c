@@ -43,6 +43,7 @@ const struct fence_param fence_ipmi_params[FENCE_IPMI_PARAMS] = {
 	{.name = "inband", .kind = FENCE_KIND_BOOLEAN, .default_value = "0",
 	 .text = "Use the local BMC through its kernel driver"},
 	{.name = "device", .default_value = "/dev/ipmi0", .text = "Device file for inband"},
+	{.name = "sdr_cache", .text = "File in which the action sensors keeps the list of sensors"},
 	{.name = "method", .letter = 'm', .kind = FENCE_KIND_SELECT, .default_value = "onoff",
 	 .options = "onoff|cycle",
 	 .text = "Reboot method: power off and then on, or one power-cycle command"},
@@ -229,7 +230,7 @@ static int check_settings_consistent(const struct fence_args *args,
 	enum fence_action action = fence_args_get_action(args);
 	bool reads = action == FENCE_ACTION_STATUS || action == FENCE_ACTION_MONITOR ||
 		     action == FENCE_ACTION_LIST || action == FENCE_ACTION_VALIDATE ||
-		     action == FENCE_ACTION_IDENTIFY;
+		     action == FENCE_ACTION_IDENTIFY || action == FENCE_ACTION_SENSORS;
 	size_t max = s->interface == FENCE_IPMI_LAN_1_5 ? 16 : 20;
 
 	if (!reads && s->privilege < IPMI_PRIVILEGE_LEVEL_OPERATOR)
@@ -262,6 +263,7 @@ int fence_ipmi_parse_settings(const struct fence_args *args, struct fence_ipmi_s
 		s.interface = FENCE_IPMI_LAN_1_5;
 	s.username = fence_args_get_string(args, "username");
 	s.password = fence_args_get_string(args, "password");
+	s.sdr_cache = fence_args_get_string(args, "sdr_cache");
 	s.login_us = fence_args_get_duration_us(args, "login_timeout");
 	parse_privilege_and_auth(args, &s);
 	r = parse_host(args, &s, error);

@@ -8,6 +8,7 @@
 #include "fence/agents/redfish_client.h"
 
 #include "fence/agents/api_internal.h"
+#include "fence/agents/sensors.h"
 #include "lib/util/clock.h"
 
 #include <string.h>
@@ -454,6 +455,43 @@ static int redfish_inspect(void *device, ha_time until, FILE *out, enum fence_po
 	return 0;
 }
 
+static int redfish_read_sensors(void *device, ha_time until, struct fence_faults *faults,
+				struct fence_error *error)
+{
+	/* The newer resources need more requests, so they only replace missing older ones. */
+	static const struct {
+		const char *link, *unless, *query;
+	} parts[] = {
+		{"Thermal", NULL, ""},
+		{"Power", NULL, ""},
+		{"Sensors", "Thermal", "?$expand=."},
+		{"ThermalSubsystem", "Thermal", ""},
+		{"PowerSubsystem", "Power", ""},
+	};
+	_cleanup_(redfish_reply_clear) struct redfish_reply chassis = {0}, part = {0};
+	struct redfish *rf = device;
+	int r = read_computer_system(rf, query_deadline(rf, until), error);
+
+	if (r < 0 || !rf->system.chassis[0])
+		return r;
+	r = get_json_resource(rf, rf->system.chassis, query_deadline(rf, until), &chassis, error);
+	for (size_t i = 0; r >= 0 && i < FENCE_LENGTH(parts); i++) {
+		char link[REDFISH_PATH_SIZE], path[REDFISH_PATH_SIZE];
+
+		if ((parts[i].unless && json_object_get(chassis.json, parts[i].unless)) ||
+		    !redfish_get_link(json_object_get(chassis.json, parts[i].link),
+				      rf->client.settings.host, link) ||
+		    snprintf(path, sizeof path, "%s%s", link, parts[i].query) >= (int)sizeof path)
+			continue;
+		r = get_json_resource(rf, path, query_deadline(rf, until), &part, error);
+		if (r >= 0)
+			sensors_judge_redfish(part.json, faults);
+		else if (part.status == 400 || part.status == 404 || part.status == 501)
+			r = 0; /* The BMC lacks the resource, or cannot expand it. */
+	}
+	return r;
+}
+
 static int redfish_list_systems(void *device, ha_time until, FILE *out, struct fence_error *error)
 {
 	struct redfish *rf = device;
@@ -509,7 +547,7 @@ const struct fence_driver fence_redfish_driver = {
 		   FENCE_ACTION_BIT(FENCE_ACTION_CYCLE) | FENCE_ACTION_BIT(FENCE_ACTION_DIAG) |
 		   FENCE_ACTION_BIT(FENCE_ACTION_SOFT) | FENCE_ACTION_BIT(FENCE_ACTION_IDENTIFY) |
 		   FENCE_ACTION_BIT(FENCE_ACTION_CERTIFICATE) |
-		   FENCE_ACTION_BIT(FENCE_ACTION_CHECK),
+		   FENCE_ACTION_BIT(FENCE_ACTION_CHECK) | FENCE_ACTION_BIT(FENCE_ACTION_SENSORS),
 	.device_size = sizeof(struct redfish),
 	.check = redfish_init_settings,
 	.read = redfish_read_power_state,
@@ -519,6 +557,7 @@ const struct fence_driver fence_redfish_driver = {
 	.identify = redfish_print_identity,
 	.certificate = redfish_show_certificate,
 	.inspect = redfish_inspect,
+	.sensors = redfish_read_sensors,
 	.monitor = redfish_check_can_power_off,
 	.close = redfish_close,
 };

@@ -112,6 +112,7 @@ struct redfish_system {
 	unsigned int resets;
 	/* path of the ActionInfo that lists them, if the system itself does not; otherwise "" */
 	char reset_info[REDFISH_PATH_SIZE];
+	char chassis[REDFISH_PATH_SIZE]; /* path of its first chassis, or "" */
 	char uuid[REDFISH_TEXT_SIZE], serial[REDFISH_TEXT_SIZE], name[REDFISH_TEXT_SIZE];
 };
 
@@ -123,6 +124,8 @@ _must_check_ int redfish_system_parse(const json_t *json, const char *host, cons
 				      struct redfish_system *ret, struct fence_error *error);
 /* Returns the reset types that an ActionInfo resource lists, as in struct redfish_system. */
 unsigned int redfish_parse_reset_info(const json_t *json);
+/* Extracts the path from a link, which is an object with "@odata.id". `link` may be NULL. */
+bool redfish_get_link(const json_t *link, const char *host, char ret[REDFISH_PATH_SIZE]);
 /*
  * Extracts the path of the only member of a collection of systems. Fails unless there is exactly
  * one member.

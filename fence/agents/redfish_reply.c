@@ -131,6 +131,11 @@ const char *redfish_get_string(const json_t *object, const char *key)
 	return text && strlen(text) == json_string_length(value) ? text : NULL;
 }
 
+bool redfish_get_link(const json_t *link, const char *host, char ret[REDFISH_PATH_SIZE])
+{
+	return redfish_link_to_path(host, redfish_get_string(link, "@odata.id"), ret) >= 0;
+}
+
 static bool member_equals(const json_t *object, const char *key, const char *value)
 {
 	const char *text = redfish_get_string(object, key);
@@ -263,6 +268,9 @@ int redfish_system_parse(const json_t *json, const char *host, const char *path,
 	    redfish_link_to_path(host, redfish_get_string(action, "@Redfish.ActionInfo"),
 				 system.reset_info) < 0)
 		system.reset_info[0] = '\0';
+	(void)redfish_get_link(
+		json_array_get(json_object_get(json_object_get(json, "Links"), "Chassis"), 0), host,
+		system.chassis);
 	copy_printable_member(system.uuid, json, "UUID");
 	copy_printable_member(system.name, json, "HostName");
 	/*

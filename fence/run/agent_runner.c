@@ -143,6 +143,9 @@ static void evaluate_agent_exit(struct fence_runner *runner, size_t i,
 	get_last_line(runner, i, printed);
 	if (r->ok && action->identifies)
 		parse_identity_output(runner, i);
+	for (unsigned int k = 0; r->ok && action->reads_sensors && k < BMC_CONDITIONS; k++)
+		fence_output_get_value(&runner->output[i], &runner->secrets, hardware_sensor_key(k),
+				       r->faults[k], sizeof r->faults[k]);
 	explicit_bzero(runner->output_buffer[i], sizeof runner->output_buffer[i]);
 	if (r->ok && action->identifies && !reads) {
 		memcpy(r->text, r->machine, sizeof r->text);

@@ -154,6 +154,11 @@ struct fence_identity fence_identity_read_dmi(const char *directory)
 	return fence_identity_parse(text[0], text[1], text[2]);
 }
 
+struct fence_identity fence_identity_read_local(void)
+{
+	return fence_identity_read_dmi(getenv("HOLDFAST_DMI_DIRECTORY") ?: "/sys/class/dmi/id");
+}
+
 bool fence_identity_is_known(const struct fence_identity *identity)
 {
 	return has_uuid(identity) || identity->serials[0] || identity->serials[1];

@@ -404,7 +404,8 @@ static bool power_on_level(struct level_run *level)
 	const struct fence_agent_call on = {.name = "on",
 					    .extra = "",
 					    .mask = is_self ? storage : all & ~storage,
-					    .min_timeout_us = is_self ? 0 : FENCE_POWER_ON_US};
+					    .min_timeout_us =
+						    is_self ? 0 : CONFIG_FENCE_POWER_ON_US};
 
 	if (!fence_runner_run_action(level->runner, &on))
 		return fail_with_unit_errors(level, on.mask, on.name);
@@ -539,6 +540,39 @@ static bool run_periodic_check(struct level_run *level)
 	 * because the readings of a slow device are still valid.
 	 */
 	(void)check_timeouts_sufficient(level);
+	return true;
+}
+
+/* Reads the sensors of the level's first BMC, and prints a failed step for each fault (P20). */
+static bool read_bmc_sensors(struct level_run *level)
+{
+	struct fence_runner *runner = level->runner;
+	char cache[FENCE_CALL_MAX - 128] = "";
+	struct fence_agent_call call = {.name = "sensors",
+					.extra = cache,
+					.min_timeout_us =
+						ha_time_since(runner->until, clock_boottime()),
+					.reads_sensors = true};
+	size_t i = 0;
+
+	while (i < runner->n && !fence_device_has_sensors(runner->unit[i].device))
+		i++;
+	if (i == runner->n)
+		return fail_with_text(level, 0, "the device has no sensors");
+	call.mask = 1U << i;
+	if (fence_unit_supports_inband(&runner->unit[i]) &&
+	    snprintf(cache, sizeof cache, "sdr_cache=%s/bmc-sdr\n",
+		     level->task->config->run_directory) >= (int)sizeof cache)
+		cache[0] = '\0';
+	if (!fence_runner_run_action(runner, &call))
+		return fail_with_unit_errors(level, call.mask, call.name);
+	for (unsigned int k = 0; k < BMC_CONDITIONS; k++) {
+		struct fence_result *r = &runner->result[i];
+
+		r->ok = !r->faults[k][0];
+		memcpy(r->text, r->faults[k], sizeof r->faults[k]);
+		fence_runner_print_device_result(runner, i, hardware_sensor_key(k));
+	}
 	return true;
 }
 
@@ -712,6 +746,8 @@ static bool run_fence_operation(struct level_run *level)
 		return query_level_status(level);
 	case FENCE_OP_CHECK:
 		return run_periodic_check(level);
+	case FENCE_OP_SENSORS:
+		return read_bmc_sensors(level);
 	case FENCE_OP_COUNT_:
 	default:
 		return false;

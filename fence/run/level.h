@@ -12,6 +12,7 @@
 #include "fence/run/metadata.h"
 #include "fence/run/unit.h"
 #include "include/fence.h"
+#include "include/hardware.h"
 
 #define FENCE_OUTPUT_KEPT     8192
 #define FENCE_IDENTIFIER_SIZE 80
@@ -27,6 +28,7 @@ struct fence_result {
 	char uuid[FENCE_IDENTIFIER_SIZE], serial[FENCE_IDENTIFIER_SIZE];
 	char machine[FENCE_TEXT];	   /* the same in readable form */
 	char lacks[FENCE_IDENTIFIER_SIZE]; /* the commands that the device does not offer */
+	char faults[BMC_CONDITIONS][FENCE_IDENTIFIER_SIZE]; /* from the action "sensors" */
 };
 
 struct fence_runner {
@@ -60,6 +62,7 @@ struct fence_agent_call {
 	uint64_t min_timeout_us; /* The agents get this long even if their timeout is shorter. */
 	bool reads;		 /* the action reads the power state, and exit code 2 means off */
 	bool identifies;	 /* the output has lines "uuid=", "serial=" and "name=" */
+	bool reads_sensors;	 /* the output has a line for each fault */
 };
 /*
  * Runs the action on each device in its mask, and prints each result line when the agent ends.

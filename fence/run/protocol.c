@@ -11,7 +11,7 @@
 static const char *const op_names[FENCE_OP_COUNT_] = {
 	[FENCE_OP_OFF] = "off",	    [FENCE_OP_ON] = "on",	[FENCE_OP_RESET] = "reset",
 	[FENCE_OP_CYCLE] = "cycle", [FENCE_OP_TEST] = "test",	[FENCE_OP_STATUS] = "status",
-	[FENCE_OP_DIAG] = "diag",   [FENCE_OP_CHECK] = "check",
+	[FENCE_OP_DIAG] = "diag",   [FENCE_OP_CHECK] = "check", [FENCE_OP_SENSORS] = "sensors",
 };
 
 static const char *const power_names[] = {
@@ -42,7 +42,7 @@ uint64_t fence_op_timeout_us(const struct config *config, uint8_t target, uint8_
 			     enum fence_op op)
 {
 	uint64_t us = config_fence_level_timeout_us(config, target, level);
-	uint64_t on_us = us > FENCE_POWER_ON_US ? us : FENCE_POWER_ON_US;
+	uint64_t on_us = us > CONFIG_FENCE_POWER_ON_US ? us : CONFIG_FENCE_POWER_ON_US;
 
 	switch (op) {
 	/*
@@ -58,7 +58,8 @@ uint64_t fence_op_timeout_us(const struct config *config, uint8_t target, uint8_
 		return config_storage_fence_levels(config, target) & 1U << level ? us : on_us;
 	case FENCE_OP_TEST:
 		return METADATA_US + 3 * us * FENCE_TEST_TIMEOUT_FACTOR;
-	case FENCE_OP_CHECK: /* runs the three actions monitor, status and identify */
+	case FENCE_OP_SENSORS: /* The first reading over IPMI fetches the list of sensors. */
+	case FENCE_OP_CHECK:   /* runs the three actions monitor, status and identify */
 		return 3 * us;
 	case FENCE_OP_OFF:
 	case FENCE_OP_STATUS:
@@ -66,6 +67,12 @@ uint64_t fence_op_timeout_us(const struct config *config, uint8_t target, uint8_
 	default:
 		return us;
 	}
+}
+
+bool fence_device_has_sensors(const struct fence_device_config *device)
+{
+	return config_fence_agent_is(device, "fence_holdfast_ipmi") ||
+	       config_fence_agent_is(device, "fence_holdfast_redfish");
 }
 
 /* ---- result lines ---- */

@@ -222,6 +222,11 @@ static size_t continuity_section_size(const struct heartbeat_header *header)
 	return header->knows_continuity && header->n_peers < NODES_MAX ? SECTION_BYTES + 1 : 0;
 }
 
+static size_t hardware_section_size(const struct heartbeat_header *header)
+{
+	return header->hardware && header->n_peers < NODES_MAX ? SECTION_BYTES + 1 : 0;
+}
+
 static size_t snapshot_section_size(const struct heartbeat_header *header)
 {
 	return header->snapshot.number > 0 ? SECTION_BYTES + SNAPSHOT_ID_BYTES : 0;
@@ -236,7 +241,7 @@ static unsigned int max_replies_per_part(const struct heartbeat_header *header)
 	size_t used = WIRE_ORIGIN_BYTES + SECTION_BYTES + HB_HEADER_BYTES + SECTION_BYTES +
 		      PEERS_FIXED_BYTES + header->n_peers * (size_t)PEER_BYTES + SECTION_BYTES +
 		      SECTION_BYTES + RECORDS_FIXED_BYTES + GROUP_RECORD_MAX +
-		      continuity_section_size(header);
+		      continuity_section_size(header) + hardware_section_size(header);
 	size_t n;
 
 	if (cluster_needs_voter_format(&header->cluster))
@@ -899,6 +904,22 @@ static bool decode_continuity_section(const uint8_t *data, size_t n, struct hear
 	return continuity_section_size(ret) > 0;
 }
 
+static void encode_hardware_section(struct codec *c, const struct heartbeat_header *header)
+{
+	uint8_t *section = wire_section_begin(c, SECTION_HARDWARE);
+
+	codec_put_u8(c, header->hardware);
+	wire_section_end(c, section);
+}
+
+static bool decode_hardware_section(const uint8_t *data, size_t n, struct heartbeat_header *ret)
+{
+	if (n != 1 || data[0] >= HARDWARE_COUNT_)
+		return false;
+	ret->hardware = data[0];
+	return hardware_section_size(ret) > 0;
+}
+
 static void encode_snapshot_section(struct codec *c, const struct heartbeat_header *header)
 {
 	uint8_t *section = wire_section_begin(c, SECTION_SNAPSHOT);
@@ -921,7 +942,7 @@ _codec_fast_ size_t hb_wire_body_encode(const struct heartbeat *v, const struct 
 					struct hb_cursor *cursor, uint8_t *out, size_t size)
 {
 	size_t reserved = mac_section_size(&v->header) + continuity_section_size(&v->header) +
-			  snapshot_section_size(&v->header);
+			  snapshot_section_size(&v->header) + hardware_section_size(&v->header);
 	struct codec c = codec_writer(out, size > reserved ? size - reserved : 0);
 
 	codec_sender_and_sequence(&c, codec_unconst(&v->header), &cursor->part);
@@ -936,6 +957,8 @@ _codec_fast_ size_t hb_wire_body_encode(const struct heartbeat *v, const struct 
 		encode_continuity_section(&c, &v->header);
 	if (snapshot_section_size(&v->header))
 		encode_snapshot_section(&c, &v->header);
+	if (hardware_section_size(&v->header))
+		encode_hardware_section(&c, &v->header);
 	if (cursor->section == SECTION_END_)
 		*cursor = (struct hb_cursor){.reply = cursor->reply};
 	else
@@ -989,6 +1012,8 @@ static bool decode_section(const uint8_t *data, size_t n, unsigned int type,
 		return decode_continuity_section(data, n, &ret->header);
 	if (type == SECTION_SNAPSHOT)
 		return decode_snapshot_section(data, n, &ret->header);
+	if (type == SECTION_HARDWARE)
+		return decode_hardware_section(data, n, &ret->header);
 	/*
 	 * Skip sections that cannot be interpreted. Such a section either comes from a newer minor
 	 * version, or refers to nodes or objects that the sender has configured differently. This
@@ -1041,6 +1066,7 @@ _codec_fast_ bool hb_wire_body_decode(const uint8_t *data, size_t n, const struc
 	ret->header.macs = (struct mac_list){};
 	ret->header.knows_continuity = ret->header.may_continue = false;
 	ret->header.system_disk = SYSTEM_DISK_UNKNOWN;
+	ret->header.hardware = HARDWARE_ABSENT;
 	ret->header.snapshot = (struct snapshot_id){};
 	ret->first_group = ret->n_groups = 0;
 	ret->first_resource = ret->n_resources = 0;

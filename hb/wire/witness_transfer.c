@@ -29,6 +29,7 @@ size_t witness_encode_heartbeat(const struct heartbeat_header *header, uint8_t l
 
 	bare.header.request = (struct request){};
 	bare.header.n_replies = 0;
+	bare.header.hardware = HARDWARE_ABSENT;
 	bare.header.macs = (struct mac_list){};
 	n = hb_wire_body_encode(&bare, limits, &cursor, body, HB_BODY_MAX);
 	w = codec_writer(body + n, HB_BODY_MAX - n);

@@ -10,6 +10,7 @@
  * of configured objects or its n_* field; the unused part takes no physical memory.
  */
 
+#include "include/hardware.h"
 #include "include/varlink.h"
 #include "include/ipc/etcd.h"
 #include "include/fence.h"
@@ -108,6 +109,7 @@ struct shm_node {
 	struct node_storage storage;
 	char restart_problem[EVENT_TEXT_SIZE]; /* why the node would not rejoin (P10), or "" */
 	char failed_disk[EVENT_TEXT_SIZE]; /* the last failure of its system disk (P12), or "" */
+	char hardware_faults[CONDITION_COUNT_][EVENT_TEXT_SIZE]; /* each is "" if absent (P20) */
 };
 
 enum fence_device_state { FENCE_DEVICE_UNKNOWN, FENCE_DEVICE_NORMAL, FENCE_DEVICE_ERROR };

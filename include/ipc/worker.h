@@ -44,6 +44,8 @@
  *   fill
  *       The text has a line "RESOURCE MOUNT_POINT" for each file system. Replies with a
  *       struct fill_reading for each one that is local, mounted and writable (E36).
+ *   machine ROOT DIRECTORY
+ *       Replies with a struct machine_reading (P20). ROOT is "/", except in tests.
  *   missing
  *       Finds the missing prerequisites of groups (G16); see enum prereq_need.
  */
@@ -93,6 +95,17 @@ struct system_disk_reading {
 	int error;		   /* 0, or the errno of the failed call */
 	unsigned int major, minor; /* of the block device; 0 if there is none */
 	char name[60];		   /* such as "/dev/sda2 on /var"; "" if the mount was not found */
+};
+
+/* The job "machine". A value that cannot be read is 0. */
+#define MACHINE_FILE_SYSTEMS 2 /* the root, and that of the state directory if it is another */
+struct machine_reading {
+	uint64_t memory_errors;	  /* uncorrectable ones since the boot */
+	uint64_t memory_bytes;	  /* without huge pages, which are reserved */
+	uint64_t available_bytes; /* including swap space */
+	struct machine_file_system {
+		uint64_t size_bytes, available_bytes, inodes, free_inodes;
+	} file_systems[MACHINE_FILE_SYSTEMS];
 };
 
 /*

@@ -327,6 +327,8 @@ static const char *find_place(const char *text, const struct config_text_place *
 
 	if (place->section == CONFIG_CLUSTER)
 		return find_braces(text, "cluster");
+	if (place->section == CONFIG_FENCING)
+		return find_braces(text, "fencing");
 	s = scan_list_in_group(text, place->group, lists[place->section], place->name);
 	return s.closed ? s.found.begin : NULL;
 }

@@ -142,6 +142,10 @@ static int find_object(const struct config *config, const char *name, struct set
 	node = config_match_node(config, skip_kind(name, "node") ?: name);
 	if (node >= 0 && find_in_section(config, CONFIG_NODE, config->nodes[node].name, ret))
 		return 0;
+	if (strcmp(name, "fencing") == 0 && config->fencing.n_devices > 0) {
+		*ret = (struct settings_object){.target = {CONFIG_FENCING, config}};
+		return 0;
+	}
 	suggest_object(config, &nearest);
 	return settings_set_error(
 		error, "NoSuchObject",

@@ -37,6 +37,8 @@ int settings_take_text(struct settings_edit *edit, char *text)
 
 const char *settings_get_name(struct settings_target target)
 {
+	if (target.section == CONFIG_FENCING)
+		return "fencing";
 	/* Each object in a list begins with its name. */
 	return target.section == CONFIG_CLUSTER ? "cluster" : target.object;
 }

@@ -140,6 +140,8 @@ static void fencing_to_core(const struct config *config, struct core_config *ret
 	ret->fence_retries = fencing->retries;
 	ret->fence_retry_wait_us = fencing->retry_wait_us;
 	ret->fence_priority_us = fencing->priority_us;
+	ret->fence_former_priority_us = fencing->priority_is_auto ? CONFIG_FORMER_PRIORITY_US : 0;
+	ret->fence_power_on_us = CONFIG_FENCE_POWER_ON_US;
 	ret->fence_grace_us = CONFIG_FENCE_GRACE_US;
 	ret->quorum_loss = config->quorum_loss;
 	for (uint8_t i = 0; i < config->n_nodes; i++) {

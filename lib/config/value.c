@@ -324,6 +324,40 @@ static void print_duration(struct config_slot *slot)
 			format_duration(text, load_slot_number(slot) * slot->key->type->unit));
 }
 
+static bool *get_auto_flag(const struct config_slot *slot)
+{
+	return (bool *)((char *)slot->object + slot->key->aux_offset);
+}
+
+/*
+ * Version 0.11.0 omits its default from the hash of the settings, whether or not the file has it.
+ * Nodes of both versions have to agree on that hash, so that value must equal "auto" (X43).
+ */
+static int parse_fence_time(const struct config_slot *slot, const char *text,
+			    struct config_errmsg *errmsg)
+{
+	const uint64_t former_us = slot->key->type == &config_type_priority_delay
+					   ? CONFIG_FORMER_PRIORITY_US
+					   : CONFIG_FORMER_FENCE_TIMEOUT_US;
+	const bool is_word = strcasecmp(text, "auto") == 0;
+	int r = is_word ? 0 : parse_duration(slot, text, errmsg);
+
+	if (r < 0)
+		return r;
+	*get_auto_flag(slot) = is_word || load_slot_number(slot) == former_us;
+	if (*get_auto_flag(slot))
+		store_slot_number(slot, CONFIG_FENCE_AUTO_US);
+	return 0;
+}
+
+static void print_fence_time(struct config_slot *slot)
+{
+	if (*get_auto_flag(slot))
+		config_put_text(slot, "auto");
+	else
+		print_duration(slot);
+}
+
 static void print_nonzero_duration(struct config_slot *slot)
 {
 	if (load_slot_number(slot))
@@ -587,6 +621,12 @@ TYPE(duration, DURATION(8, 1));
 TYPE(optional_duration, .expect = "a duration in quotes, such as \"5m\"",
      .kinds = KIND_STRING | KIND_NUMBER, .width = 8, .unit = 1, .parse = parse_duration,
      .print = print_nonzero_duration);
+#define FENCE_TIME                                                                            \
+	.expect = "\"auto\", or a duration in quotes, such as \"10s\"",                       \
+	.kinds = KIND_STRING | KIND_NUMBER, .width = 8, .unit = 1, .parse = parse_fence_time, \
+	.print = print_fence_time
+TYPE(priority_delay, FENCE_TIME);
+TYPE(fence_timeout, FENCE_TIME);
 TYPE(duration_ms, DURATION(4, 1000));
 TYPE(duration_s, DURATION(4, 1000000));
 TYPE(failovers, .expect = "a number, or \"nodes\"", .kinds = KIND_STRING | KIND_NUMBER, .width = 1,

@@ -373,8 +373,8 @@ static void warn_mutual_fencing_race(const struct config *config, struct config_
 	config_report_warning(
 		report, config->fencing.line,
 		"fencing: nodes \"%s\" and \"%s\" can power each other off at the same time. Set "
-		"priority_delay to more than the time that a device needs to cut the power, for "
-		"example \"5s\"",
+		"priority_delay to more than the time that a device needs to cut the power, or to "
+		"\"auto\"",
 		config->nodes[at[0]].name, config->nodes[at[1]].name);
 }
 

@@ -922,6 +922,14 @@ static const struct event_info catalogue[] = {
 	 "take the group over now. The group stays on {origin} until a path is restored{text}"},
 	{EVENT_MACHINE_PAUSABLE, EVENT_INFO, "machine-pausable", {NULL},
 	 "{origin} is a virtual machine, or of an unknown kind, and may be paused{text}"},
+	{EVENT_HARDWARE_WARNING, EVENT_WARNING, "hardware-warning", {"condition"},
+	 "{origin} needs attention{text}"},
+	{EVENT_HARDWARE_CRITICAL, EVENT_ERROR, "hardware-critical", {"condition"},
+	 "{origin} may stop soon{text}"},
+	{EVENT_HARDWARE_RECOVERED, EVENT_NOTICE, "hardware-recovered", {"condition"},
+	 "{origin} no longer has this fault{text}"},
+	{EVENT_HARDWARE_MOVE, EVENT_WARNING, "hardware-move", {"next owner"},
+	 "the hardware of {node} is failing, so group {group} moves to {0node}{text}"},
 };
 /* clang-format on */
 

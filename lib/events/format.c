@@ -353,7 +353,7 @@ DEFINE_TABLE_APPENDER(
 	[CAUSE_ADMIN] = "command", [CAUSE_FAILOVER] = "failover", [CAUSE_FAILURE] = "group failure",
 	[CAUSE_LEAVE] = "node stop", [CAUSE_CONFLICT] = "it ran on more than one node",
 	[CAUSE_MONITOR] = "monitor error", [CAUSE_FAILBACK] = "failback",
-	[CAUSE_RESTART] = "restart", [CAUSE_GATE] = "placement monitor or watchdog failed",
+	[CAUSE_RESTART] = "restart", [CAUSE_GATE] = "placement monitor or hardware failed",
 	[CAUSE_COLOCATION] = "colocation with another group",
 	[CAUSE_LINK] = "its node lost the client network link or disk access",
 	[CAUSE_SITE] = "this site became the active one",

@@ -22,7 +22,6 @@
 #define LEGACY_MAJOR	10
 #define LEGACY_MINOR	130
 #define WATCHDOG0_SYSFS "/sys/class/watchdog/watchdog0"
-#define IPMI_NOWAYOUT	"/sys/module/ipmi_watchdog/parameters/nowayout"
 
 static int open_device(const char *path, int flags)
 {
@@ -127,7 +126,8 @@ static int read_device_info(struct watchdog *w)
 		char flag[8];
 
 		w->has_magic_close = true;
-		w->nowayout = file_read_line(IPMI_NOWAYOUT, flag, sizeof flag) && *flag == 'Y';
+		w->nowayout =
+			file_read_line(WATCHDOG_IPMI_NOWAYOUT, flag, sizeof flag) && *flag == 'Y';
 	}
 	return 0;
 }

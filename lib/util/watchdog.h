@@ -13,6 +13,7 @@
 /* The buffer size for the name that the watchdog driver reports. */
 #define WATCHDOG_IDENTITY_SIZE 33
 #define WATCHDOG_ERRMSG_SIZE   96
+#define WATCHDOG_IPMI_NOWAYOUT "/sys/module/ipmi_watchdog/parameters/nowayout" /* "Y" or "N" */
 
 /* The system calls, as a table so that tests can substitute a fake device. */
 struct watchdog_io {

@@ -7,6 +7,7 @@ import os
 import pathlib
 import re
 import time
+import uuid
 
 import pytest
 
@@ -15,6 +16,7 @@ from power import PoweredCluster, peers
 from test_fencing import (
     wait_fencing_failed,
     fencing_entry,
+    check_fenced_takeover,
     check_no_takeover,
     other_node,
     start_served_watch,
@@ -153,6 +155,37 @@ def test_device_slower_than_priority_delay(use_cluster):
     apply_config(c)
     for n in c.names:
         c.wait(f'the warning of {n} to end', lambda n=n: 'took more' not in json.dumps(c.status(n)))
+
+
+@pytest.mark.slow
+def test_measured_devices_allow_a_shorter_delay(use_cluster):
+    c = use_cluster(PoweredCluster(fencing='priority_delay = "auto";').up())
+    for _ in c.names:
+        owner = c.wait_stable()
+        c.bmc[other_node(c, owner)].set_behaviour('late 4')
+        result = c.cli(owner, 'fence', 'test', other_node(c, owner), '--power-cycle', '--yes')
+        c.wait_stable()
+        c.cli(owner, 'group', 'move', 'web', other_node(c, owner), '--wait')
+    advice = re.search(r'holdfast (set fencing priority_delay=\d+s)', result.stdout)
+    check(advice, f'{result}')
+    c.cli(owner, *advice[1].split(), '--yes')
+    check('"auto"' not in c.cli(owner, 'config', 'show').stdout.split('priority_delay')[1][:10], '')
+    check('took more' not in json.dumps(c.status(owner)), 'the advised delay is too short')
+
+
+@pytest.mark.slow
+def test_bmc_that_makes_up_its_identifier_can_fence(use_cluster):
+    c = ClusterWithDmi()
+    c.devices = {f'bmc-{node}': c.redfish(node) for node in c.names}
+    use_cluster(c.up(start=False))
+    for node in c.names:  # The BMCs keep the former ones.
+        c.bmc[node].uuid = uuid.uuid4()
+        c.start(node)
+    owner = c.wait_stable()
+    wait_verification(c, owner, 'seen-on')
+    since = start_served_watch(c).now()
+    c.crash(owner)
+    check_fenced_takeover(c, owner, since)
 
 
 @pytest.mark.slow

@@ -150,6 +150,29 @@ def run_fence_race(c):
 
 @pytest.mark.root
 @pytest.mark.slow
+@pytest.mark.parametrize('seconds', [7, 20])
+def test_one_node_survives_a_cut_with_slow_bmcs_and_the_defaults(use_cluster, seconds):
+    c = PoweredCluster(fencing='priority_delay = "auto";')
+    c.devices = {
+        'bmc-n1': c.ipmi('n1', timeout='auto'),
+        'bmc-n2': c.redfish('n2') if seconds == 7 else c.ipmi('n2', timeout='auto'),
+    }
+    use_cluster(c.up())
+    wait_fencing_ready(c)
+    start_served_watch(c)
+    for bmc in c.bmc.values():
+        bmc.set_behaviour(f'late {seconds}')
+    for _ in range(BENCHMARK_REPS or 1):
+        owner = c.address_owners()[0]
+        r = run_fence_race(c)
+        check(r['survived'] and r['owns'] and r['both'] == 0, f'{r}')
+        check(not c.bmc[owner].orders(), 'the standby has commanded a power-off')
+        check(not c.events(owner, 'fence-failed'), 'the first attempt has failed')
+    report(f'the standby was off after {r["off"]:.0f} ms; outage {r["outage"]:.0f} ms')
+
+
+@pytest.mark.root
+@pytest.mark.slow
 def test_fence_race():
     """In a two-node cluster that has fencing but no tie-breaker, exactly one node survives a
     network split and owns the group."""

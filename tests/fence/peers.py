@@ -74,7 +74,7 @@ def wait_for(what, seconds=20):
 class Bmc:
     """An ipmi_sim process, with tests/fence/bmc-power as its chassis."""
 
-    def __init__(self, address='127.0.0.1', more='', guid=GUID):
+    def __init__(self, address='127.0.0.1', more='', guid=GUID, sensors=''):
         self.dir = tempfile.mkdtemp(prefix='holdfast-bmc-')
         self.address = address
         self.port, self.reservation = reserve_port()
@@ -84,7 +84,7 @@ class Bmc:
                 address=address, port=self.port, more=more, guid=guid, here=HERE, dir=self.dir
             ),
         )
-        write(self.dir + '/bmc.emu', EMU)
+        write(self.dir + '/bmc.emu', EMU + sensors)
         self.reset()
         self.log = open(self.dir + '/log', 'w', encoding='utf-8')
         self.process = subprocess.Popen(

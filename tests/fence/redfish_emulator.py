@@ -30,6 +30,8 @@ TASKS = f'{ROOT}/TaskService/TaskMonitors'
 USERS = {'admin': 'secret', 'watcher': 'looking'}  # only admin may switch the power
 RESET_TYPES = ['On', 'ForceOff', 'GracefulShutdown', 'ForceRestart', 'Nmi', 'PushPowerButton']
 USUAL_DELAY = 0.2  # No real BMC has switched the power by the time of the next request.
+CHASSIS = f'{ROOT}/Chassis/1'
+SENSORS = {'celsius': 24, 'fan': 'OK', 'supply': 'OK'}
 DROP = object()  # returned in place of a reply to close the connection
 
 
@@ -105,6 +107,7 @@ class System:
         self.overrides = {}  # properties that replace those of the system's Redfish resource
         self.reset_types = list(RESET_TYPES)
         self.target = f'{self.path}/Actions/ComputerSystem.Reset'
+        self.sensors = {}  # changes to SENSORS
         self.commands = []  # every valid ResetType received, executed or not
         self.pending = None  # (time, state) of a power change that is not yet complete
 
@@ -127,6 +130,9 @@ class System:
 
     def restart(self):
         pass
+
+    def read_sensors(self):
+        return SENSORS | self.sensors
 
     def action_info(self):
         parameter = {'Name': 'ResetType', 'AllowableValues': self.reset_types}
@@ -176,6 +182,7 @@ class System:
                     'BootSourceOverrideEnabled': 'Disabled',
                     'BootSourceOverrideTarget': 'None',
                 },
+                'Links': {'Chassis': [link(CHASSIS)]},
                 'Actions': {'#ComputerSystem.Reset': action},
             }
             | self.overrides,
@@ -188,6 +195,12 @@ class ScriptedSystem(System):
     def __init__(self, directory):
         super().__init__()
         self.command = [f'{HERE}/bmc-power', directory]
+        self.sensor_file = f'{directory}/sensors'
+
+    def read_sensors(self):
+        with contextlib.suppress(FileNotFoundError), open(self.sensor_file, encoding='ascii') as f:
+            return SENSORS | json.load(f)
+        return SENSORS
 
     def state(self):
         out = subprocess.run([*self.command, 'get', 'power'], capture_output=True, check=False)
@@ -222,6 +235,36 @@ def collection(path, kind, members):
         'Name': kind,
         'Members': [link(member) for member in members],
         'Members@odata.count': len(members),
+    }
+
+
+def part(name, health, state='Enabled', **properties):
+    return {'Name': name, 'Status': {'State': state, 'Health': health}, **properties}
+
+
+def chassis_resources(celsius, fan, supply):
+    """Like real BMCs, it lists parts that are absent, and thresholds that are not set."""
+    health = 'Critical' if celsius >= 47 else 'Warning' if celsius >= 42 else 'OK'
+    limits = {'UpperThresholdNonCritical': 42, 'UpperThresholdCritical': 47}
+    thermal, power = f'{CHASSIS}/Thermal', f'{CHASSIS}/Power'
+    return {
+        CHASSIS: resource(
+            CHASSIS, 'Chassis.v1_14_0', PowerState='Off', Thermal=link(thermal), Power=link(power)
+        ),
+        thermal: resource(
+            thermal,
+            'Thermal.v1_7_0',
+            Temperatures=[
+                part('CPU 2', 'Critical', 'Absent', ReadingCelsius=255, **limits),
+                part('Chipset', 'OK', ReadingCelsius=61, UpperThresholdCritical=0),
+                part('Outdoor', 'Critical', ReadingCelsius=2, LowerThresholdCritical=3),
+                part('Inlet', health, ReadingCelsius=celsius, **limits),
+            ],
+            Fans=[part('Fan 1', fan), part('Fan 2', 'Critical', 'Absent')],
+        ),
+        power: resource(
+            power, 'Power.v1_6_0', PowerSupplies=[part('PS 1', 'OK'), part('PS 2', supply)]
+        ),
     }
 
 
@@ -344,6 +387,8 @@ class Bmc(socketserver.ThreadingTCPServer):
             return (200, body, {}) if body else NOT_FOUND
 
     def get(self, path):
+        if path.startswith(CHASSIS):
+            return chassis_resources(**self.systems[0].read_sensors()).get(path)
         for system in self.systems:
             if path == system.path:
                 return system.resource()
@@ -369,7 +414,6 @@ class Bmc(socketserver.ThreadingTCPServer):
                 Sessions=link(SESSIONS),
             ),
             SESSIONS: collection(SESSIONS, 'Session', [f'{SESSIONS}/{t}' for t in self.sessions]),
-            f'{ROOT}/Chassis/1': resource(f'{ROOT}/Chassis/1', 'Chassis.v1_14_0', PowerState='Off'),
         }.get(path)
 
     def log_in(self, body):

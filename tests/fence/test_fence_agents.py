@@ -1147,3 +1147,41 @@ def test_ipmi_asks_for_administrator_only_if_the_bmc_insists(start_peer):
     expect(agent('ipmi', action='off', **params, privlvl='operator'), 1, 'privilege', within=PROMPT)
     expect(agent('ipmi', action='off', **params), 0, 'Powered OFF')
     assert bmc.orders == [0]
+
+
+def ipmi_sensor(number, name, kind, reading_type):
+    """Returns the commands of ipmi_sim that add a sensor with a full record (IPMI 2.0, 43.1)."""
+    body = bytes((0x20, 0, number, 7, 1, 0x7F, 0x68, kind, reading_type)) + b'\xff\x7f' * 3
+    body += bytes((0 if reading_type == 1 else 0xC0, 1, 0, 0, 1)) + bytes(22)
+    body += bytes((0xC0 | len(name),)) + name.encode()
+    record = ' '.join(map(hex, bytes((number, 0, 0x51, 1, len(body))) + body))
+    bits = '1' * 15
+    return (
+        f'sensor_add 0x20 0 {number} {kind} {reading_type}\nmain_sdr_add 0x20 {record}\n'
+        f'sensor_set_event_support 0x20 0 {number} enable scanning per-state '
+        f'{bits} {bits} {bits} {bits}\n'
+    )
+
+
+@pytest.mark.parametrize(
+    'celsius, supply_state, faults',
+    [(24, 0, set()), (43, 3, {'warm', 'power_supply'}), (50, 0, {'overheating'})],
+)
+def test_ipmi_sensors(start_peer, tmp_path, celsius, supply_state, faults):
+    """State 0 of a power supply is its presence, and state 3 the loss of its input."""
+    sensors = (
+        ipmi_sensor(1, 'Inlet', 1, 1)
+        + 'sensor_set_threshold 0x20 0 1 settable 111000 60 47 42 0 0 0\n'
+        + f'sensor_set_value 0x20 0 1 {celsius} 0\n'
+        + ipmi_sensor(2, 'PS 2', 8, 0x6F)
+        + f'sensor_set_bit 0x20 0 2 {supply_state} 1 0\n'
+    )
+    bmc = start_peer(peers.Bmc, sensors=sensors)
+    for cache in ('', tmp_path / 'sdr', tmp_path / 'sdr'):
+        out = expect(agent('ipmi', action='sensors', **lan(bmc, sdr_cache=cache)), 0).out
+        assert {line.partition('=')[0] for line in out.splitlines()} == faults, out
+    assert (tmp_path / 'sdr').exists()
+
+
+def test_ipmi_bmc_without_sensors(bmc):
+    assert not expect(agent('ipmi', action='sensors', **lan(bmc)), 0).out

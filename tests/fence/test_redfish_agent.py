@@ -10,7 +10,8 @@ import time
 
 import pytest
 
-from redfish_emulator import DROP, ROOT, SESSIONS, Bmc, Certificate, System, error
+from redfish_emulator import CHASSIS, DROP, ROOT, SESSIONS, Bmc, Certificate, System
+from redfish_emulator import error, link, part
 from test_fence_agents import PROMPT, agent, expect, needs_uid_0
 
 SYSTEM = f'{ROOT}/Systems/1'
@@ -460,3 +461,31 @@ def test_check_reports_state_identity_and_missing_commands(bmc, has_action_info)
 def test_unlisted_reset_type_that_is_rejected_is_not_repeated(bmc):
     bmc.system.overrides = {'Actions': {'#ComputerSystem.Reset': {'target': bmc.system.target}}}
     refused(bmc, 'PowerCycle', 'HTTP 400', actions=['cycle'])
+
+
+def read_faults(result):
+    return dict(line.split('=', 1) for line in expect(result, 0).out.splitlines())
+
+
+def test_sensors(bmc):
+    assert not read_faults(redfish(bmc, 'sensors'))
+    bmc.system.sensors = {'celsius': 43, 'supply': 'Critical'}
+    assert read_faults(redfish(bmc, 'sensors')).keys() == {'warm', 'power_supply'}
+    bmc.system.sensors = {'celsius': 50, 'fan': 'Warning'}
+    faults = read_faults(redfish(bmc, 'sensors'))
+    assert faults.keys() == {'overheating', 'fan'} and 'Inlet, 50 C' in faults['overheating']
+    assert ('POST', SESSIONS) not in bmc.requests
+    intercept(bmc, 'GET', error(503, 'ServiceInUnknownState', 'Starting.'), f'{CHASSIS}/Thermal')
+    expect(redfish(bmc, 'sensors'), 1, 'HTTP 503')
+
+
+def test_sensors_of_the_newer_schema(bmc):
+    limits = {'UpperCritical': {'Reading': 90}}
+    cpu = part('CPU', 'OK', ReadingType='Temperature', Reading=95, Thresholds=limits)
+    documents = {
+        CHASSIS: {'Sensors': link(f'{CHASSIS}/S'), 'PowerSubsystem': link(f'{CHASSIS}/P')},
+        f'{CHASSIS}/S?$expand=.': {'Members': [cpu]},
+        f'{CHASSIS}/P': {'PowerSupplyRedundancy': [part('Group 1', 'Warning')]},
+    }
+    intercept(bmc, 'GET', lambda r: r.path in documents and (200, documents[r.path], {}))
+    assert read_faults(redfish(bmc, 'sensors')).keys() == {'overheating', 'power_supply'}

@@ -5,6 +5,7 @@
  * add a line to the agent's output.
  */
 #include "fence/agents/redfish.h"
+#include "fence/agents/sensors.h"
 #include "lib/util/utf8.h"
 
 #include <assert.h>
@@ -53,6 +54,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
 	char path[REDFISH_PATH_SIZE], message[REDFISH_TEXT_SIZE], *body = calloc(1, n + 1);
 	struct redfish_headers headers = {0};
+	struct fence_faults faults = {0};
 	struct fence_error error;
 	json_t *json;
 
@@ -76,6 +78,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	redfish_extract_message(json, message);
 	assert(utf8_is_printable(message));
 	(void)redfish_is_session_limit(json);
+	(void)redfish_is_unsupported_value(json);
+	(void)redfish_parse_reset_info(json);
+	sensors_judge_redfish(json, &faults);
+	for (size_t i = 0; i < BMC_CONDITIONS; i++)
+		assert(utf8_is_printable(faults.text[i]));
 	(void)redfish_task_failed(200, json);
 	json_decref(json);
 	free(body);

@@ -18,6 +18,11 @@ void sim_system_disk_report(struct world *w, struct node *n)
 						 : SYSTEM_DISK_SOUND;
 	event.system_disk.text = "simulated";
 	node_post_event(w, n, &event);
+	/* A slow disk also stands for hardware that is about to stop (G110). */
+	node_post_event(w, n,
+			&(struct core_event){.type = CORE_EVENT_HARDWARE,
+					     .hardware.state = n->disk_slow ? HARDWARE_FAILING
+									    : HARDWARE_SOUND});
 }
 
 static void add_fault(struct schedule *s, struct fault fault)

@@ -43,8 +43,16 @@ story fencing settings are passed to the core
 	core(n0).fence_retries = 3; core(n0).fence_retry_wait_us = 7s
 	core(n0).fence_priority_us = 9s
 	core(n0).nodes[n0].n_fence_levels = 1; core(n0).nodes[n0].fence_delay_us = 2s
-	core(n0).nodes[n0].fence_timeout_us[0] = 11s; core(n0).nodes[n1].fence_timeout_us[0] = 20s
+	core(n0).nodes[n0].fence_timeout_us[0] = 11s; core(n0).nodes[n1].fence_timeout_us[0] = 30s
 	device("b").name = "b"; config_find_object(CONFIG_DEVICE,"z") = -ENOENT
+
+story the defaults of version 0.11.0 mean auto, and leave the hash of the settings as it was (X43)
+	two nodes that fence; remove "priority_delay = '9s';"; remove "timeout = '11s';"; it runs
+	put "priority_delay = '5s';" after "retries = 3;"; put "timeout = '20s';" after "name = 'a';"
+	the differences are ""; core(n0).fence_priority_us = 30s
+	core(n0).fence_former_priority_us = 5s; core(n0).nodes[n0].fence_timeout_us[0] = 30s
+	change "'5s'" to "'30s'"; core(n0).fence_former_priority_us = 0
+	the differences are "fencing: priority_delay: 'auto' -> '30s'\n"
 
 story with takeover by lease, fence devices never break a tie
 	a cluster of three; n2 has "witness = true;"; add devices for n0 and n1
@@ -68,7 +76,7 @@ story fence device changes need no restart, and may differ between nodes (C3)
 	change "'11s'" to "'12s'"; remove "priority_delay = '9s';"
 	change "'b'; agent = 'fence_x'; parameters = { ip = '2'; };" to "'c'; agent = 'fence_x';"
 	change "devices = 'b'" to "devices = 'c:4'"
-	the differences are "fencing: priority_delay: '9s' -> '5s'\n\
+	the differences are "fencing: priority_delay: '9s' -> 'auto'\n\
 		device a: timeout: '11s' -> '12s'\ndevice b removed\n\
 		device c added: agent = 'fence_x'\n\
 		fence level 1 of node n1: devices: [ 'b' ] -> [ 'c:4' ]\n"

@@ -77,6 +77,12 @@ story neither node has a grace period if one runs the previous release (X10)
 	a pair with a grace period; set previous_release[n1]=yes; bring it up
 	cut n0 n1; within 150ms n1 is down
 
+story a new default of the delay waits until no node runs the previous release (X43)
+	for old,delay in no,900ms yes,200ms
+		fencing cluster of 2 with fence_priority_us=900ms fence_former_priority_us=200ms
+		set previous_release[n0]=$old; bring it up
+		cut n0 n1; within 1s n1 is down; last FENCE_DELAYED has arg[2] $delay
+
 story an owner without a client link does not fence the node that has one (X10)
 	2 nodes that fence with fence_priority_us=200ms
 	cut n0 n1; n0 gets PREREQ prereq=PREREQ_NO_LINK

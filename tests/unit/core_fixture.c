@@ -75,6 +75,7 @@ static void send_heartbeat(struct world *w, uint8_t from)
 		if (w->previous_release[from]) {
 			d->vector.header.knows_continuity = d->vector.header.may_continue = false;
 			d->vector.header.system_disk = SYSTEM_DISK_UNKNOWN;
+			d->vector.header.hardware = HARDWARE_ABSENT;
 		}
 		if (w->config.nodes[to].keyless)
 			d->vector = (struct heartbeat){.header = d->vector.header};

@@ -191,6 +191,7 @@ static inline void rng_header(struct rng *rng, const struct hb_limits *limits,
 	h->knows_continuity = limits->n_nodes < NODES_MAX && rng_below(rng, 2);
 	h->may_continue = h->knows_continuity && rng_below(rng, 2);
 	h->system_disk = h->knows_continuity ? (uint8_t)rng_below(rng, SYSTEM_DISK_COUNT_) : 0;
+	h->hardware = h->may_continue ? HARDWARE_UNKNOWN + h->system_disk : HARDWARE_ABSENT;
 }
 
 /*

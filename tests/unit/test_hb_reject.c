@@ -26,6 +26,7 @@ static struct sample *make_sample(void)
 	s.rows.fences[0].check = FENCE_CHECK_NORMAL; /* Forces a fence section into the datagram. */
 	s.v.header.knows_continuity = s.v.header.may_continue = false; /* Tests append sections. */
 	s.v.header.system_disk = SYSTEM_DISK_UNKNOWN;
+	s.v.header.hardware = HARDWARE_ABSENT;
 	s.n = hb_wire_encode_heartbeat(&s.v, &SMALL_LIMITS, &s.keys, &cursor, s.datagram);
 	return &s;
 }

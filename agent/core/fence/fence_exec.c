@@ -12,6 +12,20 @@
 #include "agent/core/state.h"
 #include "lib/util/backoff.h"
 
+/* Both halves must use the same delay, so a new default waits for the last old node (X43). */
+static uint64_t agreed_priority_delay_us(const struct core *c)
+{
+	unsigned int n;
+
+	/* The largest cluster has no space in its heartbeats for telling the versions apart. */
+	if (!c->cfg.fence_former_priority_us || c->cfg.n_nodes == NODES_MAX)
+		return c->cfg.fence_priority_us;
+	node_mask_for_each (n, votes_all_nodes(c))
+		if (!c->cfg.nodes[n].keyless && c->peers[n].header.hardware == HARDWARE_ABSENT)
+			return c->cfg.fence_former_priority_us;
+	return c->cfg.fence_priority_us;
+}
+
 /*
  * Returns how long this node's half of an even split waits before fencing the other half (X10). The
  * half with priority does not wait. A half that cannot run any of the desired groups, or has lost
@@ -19,7 +33,7 @@
  */
 static uint64_t even_split_fence_delay_us(const struct core *c)
 {
-	uint64_t wait_us = c->cfg.fence_priority_us;
+	uint64_t wait_us = agreed_priority_delay_us(c);
 	node_mask half = local_hb(c)->proposed;
 	bool serves = split_rate_half(c, half) == HALF_SERVES;
 
@@ -193,7 +207,9 @@ static void power_target_on(struct core *c, uint8_t target, uint8_t level)
 	if (c->cfg.nodes[target].storage_levels & 1U << level)
 		/* This level cut off storage, not power. The node restores its own access (X14). */
 		return;
-	job->on_deadline = fence_attempt_deadline(c, target, level);
+	job->on_deadline =
+		ha_time_max(fence_attempt_deadline(c, target, level),
+			    ha_time_add(c->now, c->cfg.fence_power_on_us + KILL_GRACE_US));
 	job->on_level = level;
 	job->on_operation = emit_fence_action(c, target, level, FENCE_COMMAND_ON)->fence.operation;
 	core_log(c, EVENT_FENCE_ON, target, FENCE_ON_STARTED, level + 1U);

@@ -252,7 +252,7 @@ static bool header_affects_placement(const struct heartbeat_header *a,
 	       a->config_hash != b->config_hash || a->promised != b->promised ||
 	       a->released != b->released || a->lease_epoch != b->lease_epoch ||
 	       a->holds_nothing != b->holds_nothing || a->system_disk != b->system_disk ||
-	       a->store_failed != b->store_failed ||
+	       a->store_failed != b->store_failed || a->hardware != b->hardware ||
 	       !snapshot_id_equal(&a->snapshot, &b->snapshot) ||
 	       connectivity_placement_bits(a, heartbeat_connectivity(a)) !=
 		       connectivity_placement_bits(b, heartbeat_connectivity(b));

@@ -79,7 +79,8 @@ static uint64_t hash_advertised_state(const struct core *c)
 	h = hash64_mix(hash64_mix(h, local_hb(c)->desired_digest), local_hb(c)->durable_digest);
 	h = hash64_mix(hash64_mix(h, local_hb(c)->observed_digest), quarantine_local_set(c));
 	h = hash64_mix(hash64_mix(h, local_hb(c)->startup_done),
-		       (uint64_t)local_hb(c)->system_disk << 2 |
+		       (uint64_t)local_hb(c)->hardware << 4 |
+			       (uint64_t)local_hb(c)->system_disk << 2 |
 			       (uint64_t)local_hb(c)->lost_state << 1 | local_hb(c)->store_failed);
 	h = hash64_mix(hash64_mix(h, local_hb(c)->lease_epoch),
 		       (uint64_t)local_hb(c)->released << 1 | parking_reports_holding_nothing(c));

@@ -6,6 +6,7 @@
  * group gracefully.
  */
 #include "agent/core/state.h"
+#include "include/predict.h"
 
 #define DAMPING_FIRST_US  (10 * USEC_PER_SEC)
 #define DAMPING_DOUBLINGS 13 /* The longest wait is about a day. */
@@ -251,10 +252,43 @@ static bool move_to_sound_system_disk(struct core *c, uint16_t group)
 	return true;
 }
 
+void auto_move_on_hardware_report(struct core *c, uint8_t state)
+{
+	if (state == HARDWARE_ABSENT || state >= HARDWARE_COUNT_)
+		return;
+	local_hb(c)->hardware = state;
+	core_set_pending(c, TODO_PLACE);
+}
+
+/* All nodes may be in the same overheated room, so an unknown one is no target (G110). */
+static bool move_from_failing_hardware(struct core *c, uint16_t group)
+{
+	uint8_t owner = c->desired.groups[group].owner, target;
+	node_mask sound = 0;
+	unsigned int n;
+
+	if (c->peers[owner].header.hardware != HARDWARE_FAILING)
+		return false;
+	node_mask_for_each (n, local_hb(c)->installed.members) {
+		uint8_t state = c->peers[n].header.hardware;
+
+		/* The owner still serves, so a start that may fail is not worth the risk. */
+		if ((state == HARDWARE_SOUND || state == HARDWARE_RECOVERED) &&
+		    !group_last_start_failed(&c->peers[n].groups[group]) &&
+		    switchover_check_colocated(c, group, node_bit(n)) == SWITCHOVER_SAFE)
+			sound |= node_bit(n);
+	}
+	target = placement_select_among(c, group, sound);
+	if (target == NODE_NONE || !request_set_group_target(c, group, target, CAUSE_GATE))
+		return false;
+	core_log_group(c, EVENT_HARDWARE_MOVE, group, owner, target);
+	return true;
+}
+
 /*
  * Starts a move in these cases: clients cannot reach the group and another node is certainly better
- * (G16), the owner's system disk, replica or watchdog has failed, or the group's monitors prefer
- * another node. Returns true if a move was started.
+ * (G16), the owner's system disk, hardware, replica or watchdog has failed, or the group's monitors
+ * prefer another node. Returns true if a move was started.
  */
 bool auto_move_to_better_node(struct core *c, uint16_t group)
 {
@@ -272,8 +306,8 @@ bool auto_move_to_better_node(struct core *c, uint16_t group)
 	if (c->peers[record->owner].groups[group].state != GROUP_ONLINE)
 		return false;
 	if (c->peers[record->owner].groups[group].unmet_prereq != PREREQ_NO_LINK)
-		return move_to_good_replica(c, group) || move_to_working_watchdog(c, group) ||
-		       move_to_preferred_node(c, group);
+		return move_from_failing_hardware(c, group) || move_to_good_replica(c, group) ||
+		       move_to_working_watchdog(c, group) || move_to_preferred_node(c, group);
 	target = placement_select_among(c, group, ~node_bit(record->owner));
 	return target != NODE_NONE && request_set_group_target(c, group, target, CAUSE_LINK);
 }

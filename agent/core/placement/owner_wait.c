@@ -54,6 +54,8 @@ void owner_wait_update_report(struct core *c)
 {
 	c->connectivity.local.vouches = c->cfg.arbiter ? can_vouch_for_peer(c) : can_vouch(c);
 	local_hb(c)->knows_continuity = true;
+	if (local_hb(c)->hardware == HARDWARE_ABSENT)
+		local_hb(c)->hardware = HARDWARE_UNKNOWN;
 	local_hb(c)->may_continue = false;
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)
 		local_hb(c)->may_continue |= parking_may_outlast_lease(c, g);

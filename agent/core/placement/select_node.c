@@ -61,11 +61,12 @@ static unsigned int score_deficit(const struct core *c, uint16_t group, unsigned
 	return sum;
 }
 
-/* A lost arbiter, late grants or a suspect disk make a node a worse choice (A24, L21, G100). */
+/* A lost arbiter, late grants or suspect hardware make a node a worse choice (A24, L21, G100). */
 static uint64_t rank_node_without_monitors(const struct core *c, uint16_t group, unsigned int node)
 {
 	struct connectivity report = connectivity_get_report(c, node);
-	bool suspect = c->peers[node].header.system_disk == SYSTEM_DISK_SUSPECT;
+	bool suspect = c->peers[node].header.system_disk == SYSTEM_DISK_SUSPECT ||
+		       c->peers[node].header.hardware >= HARDWARE_ALARMED;
 
 	return (placement_has_unmet_prereq(c, group, node) || report.starved ? RANK_RANGE : 0U) +
 	       (colocation_set_fits_node(c, group, node) ? 0U : RANK_COLOCATION_PENALTY) +
@@ -247,6 +248,9 @@ uint8_t placement_find_failback_node(const struct core *c, uint16_t group)
 
 	if (ordering_start_block(c, group, &other) != GROUP_BLOCK_NONE)
 		return NODE_NONE;
+	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
+		if (c->peers[n].header.hardware >= HARDWARE_RECOVERED) /* G110 */
+			nodes &= ~node_bit(n);
 	if (placement_uses_priorities(c, group)) {
 		uint8_t n = find_higher_scoring_node(c, group, record->owner);
 

@@ -340,6 +340,8 @@ static void write_node_status(const struct api *api, ha_time now, struct status_
 		       EVENT_TEXT_SIZE);
 		memcpy(b->nodes[n].failed_disk, api->prereqs->system_disk.failures[n],
 		       EVENT_TEXT_SIZE);
+		memcpy(b->nodes[n].hardware_faults, api->prereqs->hardware.faults[n],
+		       sizeof b->nodes[n].hardware_faults);
 		write_fence_failure(api, config->nodes[n].name, &b->nodes[n]);
 		fencing_get_summary(api->fencing, n, &b->nodes[n].fence);
 	}

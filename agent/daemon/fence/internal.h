@@ -291,6 +291,8 @@ void fence_verify_evaluate_job(struct fencing *fencing, struct fence_job *job);
 /* agent/daemon/fence/share.c */
 void fence_share_send_reports(struct fencing *fencing, ha_time now);
 void fence_share_apply_peer_tests(struct fencing *fencing, uint8_t from);
+/* Returns the longest power-off of the target's first level that a node reports, in seconds. */
+uint8_t fence_share_get_off_s(const struct fencing *fencing, uint8_t target);
 
 /* Starts a power-cycle test. Returns the same errors as fencing_start_manual_request(). */
 _must_check_ int fence_power_test_begin(struct fencing *fencing,

@@ -9,7 +9,6 @@
 
 #include "include/resource.h"
 #include "lib/util/clock.h"
-#include "lib/util/file.h"
 #include "lib/util/log.h"
 
 #include <errno.h>
@@ -18,8 +17,6 @@
 #include <string.h>
 #include <sys/epoll.h>
 
-/* extra time before the fencing process is killed, so that it can report a timeout itself */
-#define TIMEOUT_MARGIN_US (2 * USEC_PER_SEC)
 /* polling interval while a finished job waits for a heartbeat of its target */
 #define HEARTBEAT_POLL_US (20 * USEC_PER_MSEC)
 #define READS_MAX	  20 /* reads per loop iteration; enough to empty a full pipe */
@@ -123,38 +120,19 @@ static void on_fence_process_exit(uint32_t number, const struct proc_result *end
 
 static int spawn_fence_process(struct fencing *fencing, struct fence_job *job)
 {
-	_cleanup_close_ int memory = -1, output = -1;
-	const struct node_config *nodes = fencing->ctx->config->nodes;
-	char level[8];
-	char *argv[] = {(char[]){PROC_SELF},
-			(char[]){"--fence"},
-			(char[]){"--config"},
-			(char[]){"/dev/stdin"},
-			(char[]){"--node"},
-			(char *)(uintptr_t)nodes[fencing->ctx->self].name,
-			(char *)(uintptr_t)nodes[job->target].name,
-			level,
-			(char *)(uintptr_t)fence_op_to_string(job->action),
-			NULL};
-	struct proc_program program = {.name = "fence",
-				       .argv = argv,
-				       .timeout_us = TIMEOUT_MARGIN_US +
-						     fence_op_timeout_us(fencing->ctx->config,
-									 job->target, job->level,
-									 job->action)};
-	int r;
+	struct daemon_context *ctx = fencing->ctx;
+	_cleanup_close_ int output = -1;
+	int r = create_output_pipe(fencing, job, &output);
+	const struct fence_process process = {.config = ctx->config,
+					      .config_text = ctx->config_text,
+					      .self = ctx->self,
+					      .target = job->target,
+					      .level = job->level,
+					      .op = job->action,
+					      .output = output};
 
-	(void)snprintf(level, sizeof level, "%u", job->level + 1U);
-	memory = file_create_memfd("holdfast-config", fencing->ctx->config_text,
-				   strlen(fencing->ctx->config_text));
-	if (memory < 0)
-		return memory;
-	r = create_output_pipe(fencing, job, &output);
-	if (r < 0)
-		return r;
-	program.input = memory;
-	program.output = output;
-	r = proc_job_start(fencing->ctx->jobs, &program, on_fence_process_exit, fencing);
+	if (r >= 0)
+		r = fence_process_start(ctx->jobs, &process, on_fence_process_exit, fencing);
 	if (r >= 0)
 		job->number = (uint32_t)r;
 	return r;

@@ -17,6 +17,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define SAVE_US (30 * USEC_PER_SEC)
 /* how long to watch the nodes, in addition to the failure detection time */
@@ -144,6 +145,33 @@ static void answer_deferred_core_request(struct fencing *fencing, bool off)
 	test->deferred_operation = 0;
 }
 
+/* The default delay assumes slow devices, which is needless once all are measured (X43). */
+static void propose_shorter_delay(const struct fencing *fencing)
+{
+	const struct config *config = fencing->ctx->config;
+	unsigned int longest_s = 0, delay_s;
+	char text[FENCE_TEXT];
+
+	for (uint8_t n = 0; n < config->n_nodes; n++) {
+		if (fencing->targets[n].n_levels == 0)
+			continue;
+		if (fencing->targets[n].levels[0].evidence.test != FENCE_TEST_PASSED)
+			return;
+		longest_s = MAX(longest_s, fence_share_get_off_s(fencing, n));
+	}
+	delay_s = config_advise_priority_delay_s(config, longest_s);
+	if (!config->fencing.priority_is_auto || !delay_s ||
+	    delay_s * USEC_PER_SEC >= config->fencing.priority_us)
+		return;
+	(void)snprintf(text, sizeof text,
+		       "all nodes power off within %u s. To replace a hung node %u s sooner: "
+		       "holdfast set fencing priority_delay=%us",
+		       longest_s + 1,
+		       (unsigned int)(config->fencing.priority_us / USEC_PER_SEC) - delay_s,
+		       delay_s);
+	report_test_step(fencing, "advice", text);
+}
+
 static void finish_power_test(struct fencing *fencing)
 {
 	struct fence_power_test *test = &fencing->power_test;
@@ -153,8 +181,10 @@ static void finish_power_test(struct fencing *fencing)
 				.took_us = ha_time_since(clock_boottime(), test->began)};
 
 	answer_deferred_core_request(fencing, false);
-	if (end.ok)
+	if (end.ok) {
 		record_test_result(fencing, FENCE_TEST_PASSED);
+		propose_shorter_delay(fencing);
+	}
 	memcpy(end.text, test->problem, sizeof end.text);
 	log_test_event(fencing, end.ok ? COMMAND_DONE : COMMAND_FAILED, end.text);
 	*test = (struct fence_power_test){.due = HA_TIME_NEVER};

@@ -210,11 +210,21 @@ static bool get_finding_of_node(const struct fencing *fencing, uint8_t by, uint8
 	return peer->reachable && target < peer->report.n_nodes;
 }
 
+uint8_t fence_share_get_off_s(const struct fencing *fencing, uint8_t target)
+{
+	struct fence_finding finding;
+	uint8_t off_s = 0;
+
+	for (uint8_t by = 0; by < fencing->ctx->config->n_nodes; by++)
+		if (get_finding_of_node(fencing, by, target, &finding) && finding.off_s > off_s)
+			off_s = finding.off_s;
+	return off_s;
+}
+
 void fencing_get_summary(const struct fencing *fencing, uint8_t target, struct fence_summary *ret)
 {
 	const struct fence_target *local = &fencing->targets[target];
 	struct fence_finding finding;
-	uint8_t off_s = 0;
 
 	*ret = (struct fence_summary){0};
 	if (local->n_levels == 0)
@@ -232,9 +242,8 @@ void fencing_get_summary(const struct fencing *fencing, uint8_t target, struct f
 			ret->verification = finding.verification;
 		if (!ret->fault[0])
 			format_finding_fault(fencing->ctx->config, target, &finding, ret->fault);
-		if (finding.off_s > off_s)
-			off_s = finding.off_s;
 	}
-	(void)config_explain_fence_race(fencing->ctx->config, target, off_s, ret->race,
+	(void)config_explain_fence_race(fencing->ctx->config, target,
+					fence_share_get_off_s(fencing, target), ret->race,
 					sizeof ret->race);
 }

@@ -17,9 +17,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define DMI_DIRECTORY "/sys/class/dmi/id"
-/* overrides DMI_DIRECTORY in tests, whose nodes share one machine */
-#define DMI_VARIABLE "HOLDFAST_DMI_DIRECTORY"
 /* how long to wait for a peer's identity, whose report may be lost or late */
 #define IDENTITY_WAIT_US (2 * USEC_PER_SEC)
 #define SAVE_LIMIT_US	 (30 * USEC_PER_SEC)
@@ -156,7 +153,6 @@ static uint64_t format_and_hash_ledger(const struct fencing *fencing, char text[
 
 void fence_verify_load(struct fencing *fencing)
 {
-	const char *dmi = getenv(DMI_VARIABLE);
 	_cleanup_free_ char *text = NULL;
 	struct fence_ledger ledger = {0};
 	char path[PATH_MAX];
@@ -172,8 +168,7 @@ void fence_verify_load(struct fencing *fencing)
 		log_warning("cannot read %s: %s. Fence devices will be verified again", path,
 			    strerror(-r));
 	import_ledger(fencing, &ledger);
-	fencing->identities[fencing->ctx->self] =
-		fence_identity_read_dmi(dmi ? dmi : DMI_DIRECTORY);
+	fencing->identities[fencing->ctx->self] = fence_identity_read_local();
 	fencing->saved_hash = r >= 0 ? hash64(HASH64_INIT, text, n) : 0;
 }
 

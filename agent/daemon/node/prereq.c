@@ -559,6 +559,7 @@ void prereq_replay_events(struct prereqs *prereqs, struct store *store)
 		failed_start_apply_event(&prereqs->failed_starts, prereqs->ctx, &event);
 		restart_check_apply_event(&prereqs->restart, &event);
 		system_disk_apply_event(&prereqs->system_disk, &event);
+		hardware_check_apply_event(&prereqs->hardware, &event);
 		standby_check_apply_event(&prereqs->standby, &event);
 		observer_client_apply_event(&prereqs->observer, &event);
 		path_monitor_apply_event(&prereqs->storage, &event);

@@ -16,6 +16,7 @@
 #include "agent/daemon/node/restart_check.h"
 #include "agent/daemon/node/standby_check.h"
 #include "agent/daemon/node/standby_units.h"
+#include "agent/daemon/node/hardware_check.h"
 #include "agent/daemon/node/system_disk.h"
 #include "agent/daemon/storage/fill_monitor.h"
 #include "agent/daemon/storage/path_monitor.h"
@@ -45,6 +46,7 @@ struct prereqs {
 	struct prereq_scan scan;
 	struct restart_check restart;
 	struct system_disk_check system_disk;
+	struct hardware_check hardware;
 	struct standby_check standby;
 	struct observer_client observer;
 	struct standby_units standby_units;

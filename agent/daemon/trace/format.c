@@ -102,6 +102,8 @@ static void serialize_config_numbers(struct codec *c, struct core_config *config
 	codec_u8(c, &config->quorum_loss);
 	codec_u64(c, &config->fence_retry_wait_us);
 	codec_u64(c, &config->fence_priority_us);
+	codec_u64(c, &config->fence_former_priority_us);
+	codec_u64(c, &config->fence_power_on_us);
 	codec_u64(c, &config->fence_grace_us);
 }
 
@@ -577,6 +579,7 @@ static const struct {
 	TRACED_FIELD(RESERVATION, reservation.sent_at),
 	TRACED_FIELD(RESERVATION, reservation.held), TRACED_FIELD(RESERVATION, reservation.text),
 	TRACED_FIELD(SYSTEM_DISK, system_disk.state), TRACED_FIELD(SYSTEM_DISK, system_disk.text),
+	TRACED_FIELD(HARDWARE, hardware.state),
 	TRACED_FIELD(UNMANAGED, unmanaged.resource), TRACED_FIELD(UNMANAGED, unmanaged.unmanaged),
 	TRACED_FIELD(UNMANAGED, unmanaged.text),
 	TRACED_FIELD(ARBITER, arbiter.asked), TRACED_FIELD(ARBITER, arbiter.operation),

@@ -384,6 +384,14 @@ static int job_read_system_disks(char *const *args, char *)
 	return write_reply((const char *)readings, sizeof readings) < 0;
 }
 
+static int job_read_machine(char *const *args, char *)
+{
+	struct machine_reading reading;
+
+	machine_read_all(args[0], args[1], &reading);
+	return write_reply((const char *)&reading, sizeof reading) < 0;
+}
+
 static int save_file_and_reply(const char *directory, const char *name, const char *text)
 {
 	int r = write_file_in_dir(directory, name, text);
@@ -581,6 +589,7 @@ int file_jobs_main(int argc, char **argv)
 		     {"check", 0, job_check_config},
 		     {"disks", 1, job_read_system_disks},
 		     {"fill", 0, job_read_fill_levels},
+		     {"machine", 2, job_read_machine},
 		     {"tokens", 1, job_save_revoked_tokens},
 		     {"fence", 1, job_save_fence_ledger}};
 	_cleanup_free_ char *text = NULL;

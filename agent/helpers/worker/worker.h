@@ -22,6 +22,9 @@ void prereq_scan_run(const char *request, FILE *reply);
 void system_disk_read_all(const char *state_directory,
 			  struct system_disk_reading ret[static SYSTEM_DISK_ROLE_COUNT_]);
 
+/* Implements the job "machine". */
+void machine_read_all(const char *root, const char *state_directory, struct machine_reading *ret);
+
 /* Implements the job "fill". Modifies `request`. */
 void fill_read_all(char *request, FILE *reply);
 

@@ -1065,6 +1065,7 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 				   "group %s has separate data on each node (local_data)",
 				   input->groups[g].name);
 	}
+	health_check_hardware(input, ret);
 	health_check_fill_levels(input, ret);
 	health_check_all_volumes(input, ret);
 	/* An even split is reported after the groups, because a group that is down matters more. */

@@ -8,6 +8,7 @@
  * they can be tested with tables.
  */
 
+#include "include/hardware.h"
 #include "include/config_services.h"
 #include "include/core.h"
 #include "include/hb.h"
@@ -144,6 +145,7 @@ struct health_node {
 	const char *restart_problem;
 	/* NULL unless the system disk has failed (P12); "" until the event has arrived */
 	const char *failed_disk;
+	const char *hardware_faults[CONDITION_COUNT_]; /* NULL or "" for an absent fault (P20) */
 	bool store_failed; /* The node's last write of its state file has failed. */
 	/* Fencing state; see docs/design/fencing.md. */
 	uint8_t fence_check;	/* An enum fence_check, combined over all members. */
@@ -443,6 +445,7 @@ void health_check_nodes(const struct health_input *input, struct health_report *
 void health_check_connectivity(const struct health_input *input, struct health_report *report);
 /* Reports failed or missing paths to shared disks, and other storage problems. */
 void health_check_storage(const struct health_input *input, struct health_report *report);
+void health_check_hardware(const struct health_input *input, struct health_report *report);
 void health_check_fill_levels(const struct health_input *input, struct health_report *report);
 void health_check_unresponsive(const struct health_node *node, struct health_report *report);
 /* Returns true if there is any sign that the node is powered on, even if it is unreachable. */

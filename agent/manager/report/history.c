@@ -444,7 +444,7 @@ static void begin_stop_for_cause(struct pass *p, struct history_group *g, uint64
 		[CAUSE_CONFLICT] = {HISTORY_FAILOVER, "it ran on more than one node"},
 		[CAUSE_FAILBACK] = {HISTORY_MOVE, "it failed back to a preferred node"},
 		[CAUSE_GATE] = {HISTORY_FAILOVER,
-				"a placement monitor or the watchdog reported an error"},
+				"a placement monitor or the hardware reported an error"},
 		[CAUSE_COLOCATION] = {HISTORY_MOVE, "it is colocated with another group"},
 		[CAUSE_LINK] = {HISTORY_NETWORK, "its node lost the client link or the disk"},
 		[CAUSE_SITE] = {HISTORY_STOP, "this site is no longer the active one"},

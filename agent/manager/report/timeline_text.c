@@ -90,6 +90,7 @@ static const struct timeline_event_info events[] = {
 	{EVENT_PREREQUISITE_UNMET, "group cannot run on the node", SCOPE_GROUP, true},
 	{EVENT_PREREQUISITE_MET, "group can run on the node again", SCOPE_GROUP, false},
 	{EVENT_STORAGE_HANDOVER, "disk reachable only from another node", SCOPE_GROUP, true},
+	{EVENT_HARDWARE_MOVE, "hardware is failing", SCOPE_GROUP, true},
 	{EVENT_SYSTEM_DISK_MOVE, "system disk failed", SCOPE_GROUP, true},
 	{EVENT_SYSTEM_DISK_HANDOVER, "node makes way for a group that cannot stop", SCOPE_GROUP,
 	 true},
@@ -307,7 +308,7 @@ static void describe_placement_cause(const struct event *e, const char *from, co
 		[CAUSE_MONITOR] = {"failed over", ": a monitor reported an error"},
 		[CAUSE_FAILBACK] = {"moved", ": failback"},
 		[CAUSE_RESTART] = {"moved", ": restart"},
-		[CAUSE_GATE] = {"moved", ": a placement monitor or the watchdog reported an error"},
+		[CAUSE_GATE] = {"moved", ": a placement monitor or the hardware reported an error"},
 		[CAUSE_COLOCATION] = {"moved", ": it is colocated with another group"},
 		[CAUSE_LINK] = {"failed over",
 				": clients could not reach it on that node, or its disk failed"},
@@ -519,6 +520,9 @@ void timeline_format_title(const struct timeline_context *ctx, struct timeline *
 	for (size_t i = 0; i < timeline->n_steps && from; i++)
 		if (timeline->steps[i].record->event.id == EVENT_SYSTEM_DISK_MOVE)
 			(void)snprintf(reason, sizeof reason, ": the system disk of %s had failed",
+				       from);
+		else if (timeline->steps[i].record->event.id == EVENT_HARDWARE_MOVE)
+			(void)snprintf(reason, sizeof reason, ": the hardware of %s was failing",
 				       from);
 	/* The group returned to its previous node, because no other node could run it meanwhile. */
 	if (from && ctx->lost == ctx->owner) {
