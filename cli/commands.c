@@ -28,6 +28,7 @@
 	{"bmc-pin", 0, "PIN", "fingerprint of the public key that a Redfish BMC must present"}, \
 	{"bmc-system", 0, "URI", \
 	 "Redfish URI of this machine, if the BMC manages several systems"}, \
+	{"machine", 0, "physical|virtual", "kind of the local machine (default: detect it)"}, \
 	{"yes", 'y', NULL, "accept the proposed settings without asking"}
 /* clang-format on */
 
@@ -465,6 +466,9 @@ static const struct cli_option setup_options[] = {
 	 "tie-breaker for two nodes: an address that always answers ping, such as the gateway"},
 	{"nodes", 0, "N", "number of nodes (default 2, or 3 with --witness)"},
 	{"witness", 0, NULL, "the last machine is a witness, and cannot get the cluster key"},
+	{"watchdog", 0, "DEVICE|none", "watchdog of every node (default: detect it)"},
+	{"measure", 0, NULL,
+	 "power-cycle the other nodes at the end, to prove and time their BMCs"},
 	BMC_OPTIONS,
 	{0},
 };

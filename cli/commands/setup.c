@@ -32,21 +32,80 @@ static bool is_cluster_healthy(const struct cli *cli)
 	       field_get_bool(verdict, "config_limited");
 }
 
-static enum cli_exit show_status_when_healthy(struct cli *cli)
+static bool run_holdfast(char *const argv[])
+{
+	pid_t pid = fork();
+	int status = 1;
+
+	if (pid == 0) {
+		(void)execv("/proc/self/exe", argv);
+		_exit(1);
+	}
+	return pid > 0 && waitpid(pid, &status, 0) == pid && status == 0;
+}
+
+static bool user_wants_power_cycle(struct cli *cli, const struct cli_args *args, const char *node)
+{
+	char answer[16] = "";
+
+	if (cli_has_option(args, "measure"))
+		return true;
+	if (!cli->interactive || cli_has_option(args, "yes"))
+		return false;
+	text_printf(
+		cli->err,
+		"\nProve and measure the BMC of %s now? That cuts its power without a shutdown, "
+		"and boots it again [y/N]: ",
+		node);
+	return fgets(answer, sizeof answer, stdin) && (*answer == 'y' || *answer == 'Y');
+}
+
+/* Until a BMC has switched its node off, the cluster has to assume that it is slow (X43). */
+static enum cli_exit offer_to_measure_bmcs(struct cli *cli, const struct cli_args *args)
+{
+	struct cli quiet = cli_copy_quiet(cli);
+	_cleanup_json_ json_t *status = call_get_status(&quiet);
+	const json_t *entry;
+
+	field_each (entry, status, "fencing") {
+		const char *node = field_get_string(entry, "name");
+		char *argv[] = {(char *)"holdfast",
+				(char *)"fence",
+				(char *)"test",
+				(char *)node,
+				(char *)"--power-cycle",
+				(char *)"--yes",
+				NULL};
+
+		if (json_array_size(field_get_array(entry, "levels")) == 0)
+			continue;
+		if (field_equals(status, "self", node) || !user_wants_power_cycle(cli, args, node))
+			text_printf(
+				cli->out,
+				"to prove and measure the BMC of %s, run on another node while %s "
+				"is idle:\n  holdfast fence test %s --power-cycle\n",
+				node, node, node);
+		else if (fflush(cli->out) != 0 || !run_holdfast(argv))
+			return CLI_FAILED;
+	}
+	return CLI_OK;
+}
+
+static enum cli_exit show_status_when_healthy(struct cli *cli, const struct cli_args *args)
 {
 	ha_time until = ha_time_add(clock_boottime(), HEALTHY_TIMEOUT_US);
 	char *argv[] = {(char *)"holdfast", (char *)"status", NULL};
 	bool healthy;
-	pid_t pid;
 
 	fputs("waiting until the cluster is healthy\n\n", cli->out);
 	fflush(cli->out);
 	while (!(healthy = is_cluster_healthy(cli)) && !ha_time_reached(until, clock_boottime()))
 		(void)usleep(POLL_US);
 	/* `status` exits with 1 if a group has no failover, which is no failure of this command. */
-	if (healthy && (pid = fork()) > 0) {
-		(void)waitpid(pid, NULL, 0);
-		return CLI_OK;
+	if (healthy) {
+		(void)run_holdfast(argv);
+		return strcmp(args->userdata, "setup") == 0 ? offer_to_measure_bmcs(cli, args)
+							    : CLI_OK;
 	}
 	(void)execv("/proc/self/exe", argv);
 	cli_fail_exit(cli, CLI_FAILED, "Error", "to see the cluster: holdfast status");
@@ -90,7 +149,7 @@ enum cli_exit cli_run_setup_tool(struct cli *cli, const struct cli_args *args)
 	/* Without systemd the daemon has not been started, and a witness has no daemon. */
 	if (code != CLI_OK || adds || joins_as_witness || access("/run/systemd/system", F_OK) < 0)
 		return code;
-	return show_status_when_healthy(cli);
+	return show_status_when_healthy(cli, args);
 }
 
 enum cli_exit cli_config_ticket(struct cli *cli, const struct cli_args *args)

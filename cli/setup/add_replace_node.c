@@ -441,8 +441,8 @@ static int test_witness(struct new_node *s)
 
 static int validate_new_machine(struct new_node *s, const struct join_connection *joiner)
 {
-	json_t *parameters =
-		json_pack("{s:s, s:b}", "cluster", s->config->cluster_name, "fence", 0);
+	json_t *parameters = json_pack("{s:s, s:b, s:s}", "cluster", s->config->cluster_name,
+				       "fence", 0, "watchdog", "none");
 	int r = join_fetch_machine_info(joiner, parameters, &s->self, &s->machine, s->errmsg);
 
 	if (r >= 0)

@@ -203,11 +203,11 @@ int bmc_confirm_certificate(const struct setup_options *options, const struct bm
 		node, bmc->ip);
 }
 
-static int query_power_state(const struct bmc *bmc, char captured[SETUP_ERRMSG_SIZE])
+static int query_bmc(const struct bmc *bmc, const char *action, char captured[SETUP_ERRMSG_SIZE])
 {
 	char input[1024];
-	int n = snprintf(input, sizeof input, "action=status\nip=%s\nusername=%s\npassword=%s\n",
-			 bmc->ip, bmc->username, bmc->password);
+	int n = snprintf(input, sizeof input, "action=%s\nip=%s\nusername=%s\npassword=%s\n",
+			 action, bmc->ip, bmc->username, bmc->password);
 	int r;
 
 	if (bmc_is_redfish(bmc))
@@ -221,18 +221,34 @@ static int query_power_state(const struct bmc *bmc, char captured[SETUP_ERRMSG_S
 	return r;
 }
 
+/* An identifier that cannot be passed on stays unknown. */
+static int read_identity(struct bmc *bmc, char captured[SETUP_ERRMSG_SIZE])
+{
+	int r = query_bmc(bmc, "identify", captured);
+
+	for (char *rest = captured, *line; r == 0 && (line = strsep(&rest, "\n"));) {
+		const char *key = strsep(&line, "=");
+
+		if (strcmp(key, "uuid") == 0)
+			(void)copy_optional_setting(line, bmc->uuid, sizeof bmc->uuid);
+		else if (strcmp(key, "serial") == 0)
+			(void)copy_optional_setting(line, bmc->serial, sizeof bmc->serial);
+	}
+	return r;
+}
+
 int bmc_test_access(struct bmc *bmc, char errmsg[SETUP_ERRMSG_SIZE])
 {
 	enum { IS_ON = 0, IS_OFF = 2 };
 	char captured[SETUP_ERRMSG_SIZE];
-	int r = query_power_state(bmc, captured);
+	int r = query_bmc(bmc, "status", captured);
 
 	if (r != IS_ON && r != IS_OFF && !bmc_is_redfish(bmc)) {
 		/* Retry with an IPMI workaround flag that many BMCs need. */
 		(void)snprintf(bmc->flags, sizeof bmc->flags, "opensesspriv");
-		r = query_power_state(bmc, captured);
+		r = query_bmc(bmc, "status", captured);
 	}
-	if (r == IS_ON)
+	if (r == IS_ON && read_identity(bmc, captured) == 0)
 		return 0;
 	if (r == IS_OFF)
 		return set_errmsg(
@@ -256,10 +272,10 @@ json_t *bmc_to_json(const struct bmc *bmc)
 {
 	if (!*bmc->ip)
 		return json_null();
-	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "ip", bmc->ip, "username",
-			 bmc->username, "password", bmc->password, "flags", bmc->flags, "protocol",
-			 bmc->protocol, "system", bmc->system, "pin", bmc->pin, "fingerprint",
-			 bmc->fingerprint);
+	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "ip", bmc->ip,
+			 "username", bmc->username, "password", bmc->password, "flags", bmc->flags,
+			 "protocol", bmc->protocol, "system", bmc->system, "pin", bmc->pin,
+			 "fingerprint", bmc->fingerprint, "uuid", bmc->uuid, "serial", bmc->serial);
 }
 
 static int copy_optional_field(const json_t *json, const char *name, char *ret, size_t size)
@@ -282,6 +298,8 @@ int bmc_from_json(const json_t *json, struct bmc *ret)
 	    copy_optional_field(json, "flags", ret->flags, sizeof ret->flags) < 0 ||
 	    copy_optional_field(json, "protocol", ret->protocol, sizeof ret->protocol) < 0 ||
 	    copy_optional_field(json, "system", ret->system, sizeof ret->system) < 0 ||
+	    copy_optional_field(json, "uuid", ret->uuid, sizeof ret->uuid) < 0 ||
+	    copy_optional_field(json, "serial", ret->serial, sizeof ret->serial) < 0 ||
 	    copy_optional_field(json, "pin", ret->pin, sizeof ret->pin) < 0 ||
 	    copy_optional_field(json, "fingerprint", ret->fingerprint, sizeof ret->fingerprint) < 0)
 		return -EINVAL;

@@ -153,16 +153,22 @@ static int prompt_arbiter(struct setup_state *setup)
 		"fence nodes through their BMCs",
 		bmc, "", parse_and_test_arbiter};
 	struct sockaddr_storage gateway;
+	int r;
 
 	/* A cluster of more than two nodes needs no arbiter, because a majority decides. */
 	if (setup->node_count > 2) {
 		setup->plan.fence = bmc;
 		return 0;
 	}
-	if (!bmc && !setup_get_option(setup->options, "arbiter") && *setup->gateway &&
+	if (!setup_get_option(setup->options, "arbiter") && *setup->gateway &&
 	    address_parse(setup->gateway, &gateway) >= 0 && echo_is_reachable(&gateway))
 		(void)snprintf(q.default_answer, sizeof q.default_answer, "%s", setup->gateway);
-	return prompt_until_valid(setup->options, &q, &setup->plan, setup->errmsg);
+	r = prompt_until_valid(setup->options, &q, &setup->plan, setup->errmsg);
+	setup->plan.fence |= bmc != NULL;
+	/* With fencing it has no vote, but shows which node's clients are cut off (A23). */
+	if (setup->plan.fence && !*setup->plan.arbiter)
+		memcpy(setup->plan.arbiter, q.default_answer, sizeof setup->plan.arbiter);
+	return r;
 }
 
 static int prompt_cluster_settings(struct setup_state *setup)
@@ -176,7 +182,10 @@ static int prompt_cluster_settings(struct setup_state *setup)
 		return set_errmsg(setup->errmsg, SETUP_ERRMSG_SIZE, -EINVAL,
 				  "--nodes: a cluster must have %u to %d nodes%s", minimum,
 				  NODES_MAX, minimum > 2 ? ", including the witness" : "");
-	r = prompt_cluster_name(setup);
+	r = protection_inspect_machine(setup->options, setup_get_option(setup->options, "watchdog"),
+				       &setup->plan.node[0], setup->errmsg);
+	if (r >= 0)
+		r = prompt_cluster_name(setup);
 	if (r >= 0)
 		r = prompt_floating_ip(setup);
 	if (r >= 0)
@@ -296,7 +305,8 @@ static int admit_joiner(struct setup_state *setup, struct join_connection *joine
 	const struct cluster_plan *plan = &setup->plan;
 	struct machine *machine = &setup->plan.node[plan->n_nodes];
 	json_t *parameters =
-		json_pack("{s:s, s:b}", "cluster", plan->cluster, "fence", plan->fence);
+		json_pack("{s:s, s:b, s:s*}", "cluster", plan->cluster, "fence", plan->fence,
+			  "watchdog", setup_get_option(setup->options, "watchdog"));
 	int r = join_fetch_machine_info(joiner, parameters, &plan->node[0], machine, setup->errmsg);
 
 	if (r >= 0)
@@ -460,7 +470,9 @@ static int test_node_bmc(struct setup_state *setup, uint8_t node)
 	if (r >= 0)
 		(void)printf("BMC of %s: reachable (%s)\n", machine->name,
 			     bmc_is_redfish(&machine->bmc) ? "Redfish" : "IPMI");
-	return r;
+	return r < 0 ? r
+		     : protection_settle_identity(setup->options, &setup->plan, node,
+						  setup->errmsg);
 }
 
 static int test_links_and_bmcs(struct setup_state *setup)
@@ -637,7 +649,11 @@ static int create_cluster(struct setup_state *setup)
 	if (r >= 0)
 		r = test_links_and_bmcs(setup);
 	if (r >= 0)
+		r = protection_choose_watchdog(setup->options, &setup->plan, setup->errmsg);
+	if (r >= 0)
 		r = write_files_on_all_nodes(setup);
+	if (r >= 0)
+		protection_print_costs(&setup->plan);
 	for (uint8_t n = 1; r < 0 && n < setup->plan.n_nodes; n++)
 		join_reject_machine(setup->client[n], setup->errmsg);
 	return r < 0 ? r : start_all_nodes(setup);

@@ -10,6 +10,7 @@
 
 #include "include/ipc/proxy.h"
 #include "include/cluster.h"
+#include "include/fence.h"
 #include "include/varlink.h"
 #include "lib/util/cleanup.h"
 #include "lib/util/time.h"
@@ -73,6 +74,8 @@ struct setup_prompt {
 _must_check_ int prompt_until_valid(const struct setup_options *options,
 				    const struct setup_prompt *prompt, struct cluster_plan *plan,
 				    char errmsg[SETUP_ERRMSG_SIZE]);
+/* Asks a question that ends in [Y/n] or [y/N]. Without a terminal, the answer is `usual`. */
+bool prompt_confirm(const struct setup_options *options, const char *question, bool usual);
 /*
  * Reads a line from the terminal, without echo if `hidden` is set. Returns -ENODATA at end of
  * input.
@@ -104,6 +107,8 @@ struct bmc {
 	 * fetched the public key.
 	 */
 	char system[256], pin[64], fingerprint[100];
+	char uuid[80], serial[80]; /* of its machine, as bmc_test_access() has read them; or "" */
+	bool ignores_identity;	   /* The user vouches for it, although these differ. */
 };
 
 struct machine {
@@ -112,6 +117,9 @@ struct machine {
 	uint8_t n_addresses;
 	struct machine_address address[ADDRESSES_MAX];
 	struct bmc bmc;
+	/* protection_inspect_machine() fills in these three. */
+	bool is_physical, has_watchdog;
+	struct fence_identity identity;
 	/*
 	 * The two ends of this machine's join connection, as seen by the machine that runs
 	 * `holdfast setup`.
@@ -154,9 +162,7 @@ _must_check_ int bmc_detect_protocol(struct bmc *bmc, char errmsg[SETUP_ERRMSG_S
  */
 _must_check_ int bmc_confirm_certificate(const struct setup_options *options, const struct bmc *bmc,
 					 const char *node, char errmsg[SETUP_ERRMSG_SIZE]);
-/*
- * Tests that the BMC can be used from this machine, and determines the workarounds that it needs.
- */
+/* Tests that the BMC can be used from this machine, and reads the identity of its machine. */
 _must_check_ int bmc_test_access(struct bmc *bmc, char errmsg[SETUP_ERRMSG_SIZE]);
 /* The type of bmc_detect_protocol() and bmc_test_access(). */
 typedef int bmc_step_fn(struct bmc *bmc, char why[SETUP_ERRMSG_SIZE]);
@@ -187,6 +193,7 @@ struct cluster_plan {
 	char arbiter[INET6_ADDRSTRLEN];	 /* The arbiter's address, or "" if there is none. */
 	bool arbiter_is_fast; /* The arbiter replies fast enough for a short detection time. */
 	bool fence;	      /* Nodes are fenced through their BMCs. */
+	char watchdog[SETUP_ANSWER_SIZE]; /* The device on every node, or "" if there is none. */
 	uint8_t n_nodes, n_links;
 	char skipped
 		/*
@@ -211,8 +218,32 @@ bool plan_is_same_network(const struct machine_address *a, const struct machine_
  * this value, a floating IP in a two-node cluster fails over within 430 ms (A9).
  */
 #define PLAN_FAST_DETECTION "240ms"
+/* Returns whether every takeover waits for fencing, because an expired lease proves nothing. */
+bool plan_takes_over_by_fencing(const struct cluster_plan *plan);
 /* Returns the text of holdfast.conf, which the caller frees, or NULL if out of memory. */
 char *plan_format_config(const struct cluster_plan *plan);
+
+/* ---- protection.c: watchdogs, and what fencing needs and costs ---- */
+
+#define SETUP_WATCHDOG "/dev/watchdog"
+/*
+ * Finds out whether this machine is physical, its identity, and whether it has a usable watchdog.
+ * `watchdog` is the value of --watchdog on the first machine, or NULL. Returns 0, or -EINVAL with a
+ * message.
+ */
+_must_check_ int protection_inspect_machine(const struct setup_options *options,
+					    const char *watchdog, struct machine *machine,
+					    char errmsg[SETUP_ERRMSG_SIZE]);
+/* Compares the BMC of `node` with the machines, and asks the user if that leaves a doubt (X44). */
+_must_check_ int protection_settle_identity(const struct setup_options *options,
+					    struct cluster_plan *plan, uint8_t node,
+					    char errmsg[SETUP_ERRMSG_SIZE]);
+/* Sets plan->watchdog. Fails with a message only if --watchdog names an unusable device. */
+_must_check_ int protection_choose_watchdog(const struct setup_options *options,
+					    struct cluster_plan *plan,
+					    char errmsg[SETUP_ERRMSG_SIZE]);
+/* Prints how many seconds each of the plan's protections adds to which fault. */
+void protection_print_costs(const struct cluster_plan *plan);
 
 /* ---- Testing the heartbeat links before the cluster exists ---- */
 

@@ -49,6 +49,11 @@ static json_t *handle_describe_machine(struct joiner *joiner, const json_t *para
 	const char *cluster = json_string_value(json_object_get(parameters, "cluster"));
 
 	(void)printf("joining the cluster %.31s\n", cluster ? cluster : "?");
+	if (!joiner->self.witness &&
+	    protection_inspect_machine(joiner->options,
+				       json_string_value(json_object_get(parameters, "watchdog")),
+				       &joiner->self, joiner->errmsg) < 0)
+		return NULL;
 	if (json_is_true(json_object_get(parameters, "fence")) && !joiner->self.witness &&
 	    bmc_prompt_settings(joiner->options, &joiner->self.bmc, joiner->errmsg) < 0)
 		return NULL;

@@ -208,6 +208,25 @@ bool machine_has_address(const struct machine *machine, const char *address)
 
 /* ---- JSON for the other machine ---- */
 
+static json_t *identity_to_json(const struct fence_identity *identity)
+{
+	char uuid[2 * FENCE_UUID_SIZE + 1];
+
+	hex_encode(identity->uuid, FENCE_UUID_SIZE, uuid);
+	return json_pack("[s, I, I]", uuid, (json_int_t)identity->serials[0],
+			 (json_int_t)identity->serials[1]);
+}
+
+static struct fence_identity identity_from_json(const json_t *json)
+{
+	struct fence_identity identity =
+		fence_identity_parse(json_string_value(json_array_get(json, 0)) ?: "", "", "");
+
+	for (size_t i = 0; i < 2; i++)
+		identity.serials[i] = (uint64_t)json_integer_value(json_array_get(json, i + 1));
+	return identity;
+}
+
 json_t *machine_to_json(const struct machine *machine)
 {
 	json_t *addresses = json_array();
@@ -220,8 +239,10 @@ json_t *machine_to_json(const struct machine *machine)
 						      "prefix", a->prefix, "interface",
 						      a->interface, "shares", a->shares));
 	}
-	return json_pack("{s:s, s:b, s:o, s:o}", "name", machine->name, "witness", machine->witness,
-			 "addresses", addresses, "bmc", bmc_to_json(&machine->bmc));
+	return json_pack("{s:s, s:b, s:o, s:o, s:b, s:b, s:o}", "name", machine->name, "witness",
+			 machine->witness, "addresses", addresses, "bmc",
+			 bmc_to_json(&machine->bmc), "physical", machine->is_physical, "watchdog",
+			 machine->has_watchdog, "identity", identity_to_json(&machine->identity));
 }
 
 static int address_from_json(const json_t *json, struct machine_address *ret)
@@ -248,6 +269,9 @@ int machine_from_json(const json_t *json, struct machine *ret)
 	size_t n = json_array_size(addresses);
 
 	*ret = (struct machine){.witness = json_is_true(json_object_get(json, "witness")),
+				.is_physical = json_is_true(json_object_get(json, "physical")),
+				.has_watchdog = json_is_true(json_object_get(json, "watchdog")),
+				.identity = identity_from_json(json_object_get(json, "identity")),
 				.n_addresses = (uint8_t)n};
 	if (!name || parse_object_name(name) < 0 || n == 0 || n > ADDRESSES_MAX)
 		return -EINVAL;

@@ -142,14 +142,23 @@ const char *plan_get_link_address(const struct cluster_plan *plan, uint8_t node,
 	return machine->link[link] == LINK_ABSENT ? "" : machine->address[machine->link[link]].text;
 }
 
+/* A virtual machine can be paused, and a half of the nodes needs fencing to continue alone. */
+bool plan_takes_over_by_fencing(const struct cluster_plan *plan)
+{
+	bool has_witness = false, has_virtual = false;
+
+	for (const struct machine *m = plan->node; m < plan->node + plan->n_nodes; m++) {
+		has_witness |= m->witness;
+		has_virtual |= !m->witness && !m->is_physical;
+	}
+	return plan->fence && (has_virtual || (!has_witness && plan->n_nodes % 2 == 0));
+}
+
 /* ---- Formatting holdfast.conf ---- */
 
 static void print_fence_devices(const struct cluster_plan *plan, FILE *out)
 {
-	(void)fputs("fencing = {\n"
-		    "\tpriority_delay = \"5s\";\n"
-		    "\tdevices = (\n",
-		    out);
+	(void)fputs("fencing = {\n\tdevices = (\n", out);
 	for (uint8_t n = 0; n < plan->n_nodes; n++) {
 		const struct bmc *bmc = &plan->node[n].bmc;
 
@@ -157,10 +166,12 @@ static void print_fence_devices(const struct cluster_plan *plan, FILE *out)
 			continue;
 		if (n > 0) /* The first machine is never a witness. */
 			(void)fputs(",\n", out);
-		confwrite_print(out,
-				"\t\t{ name = \"bmc%u\"; agent = \"%s\";\n"
-				"\t\t  parameters = { ip = \"%s\"; username = \"%s\";",
-				n + 1U, bmc_fence_agent_name(bmc), bmc->ip, bmc->username);
+		confwrite_print(out, "\t\t{ name = \"bmc%u\"; agent = \"%s\";", n + 1U,
+				bmc_fence_agent_name(bmc));
+		if (bmc->ignores_identity)
+			(void)fputs(" check_identity = false;", out);
+		confwrite_print(out, "\n\t\t  parameters = { ip = \"%s\"; username = \"%s\";",
+				bmc->ip, bmc->username);
 		if (*bmc->flags)
 			confwrite_print(out, " workaround_flags = \"%s\";", bmc->flags);
 		if (*bmc->system)
@@ -188,7 +199,10 @@ static void print_node_entries(const struct cluster_plan *plan, FILE *out)
 			confwrite_print(out, " witness = true; witness_key = \"%s\";",
 					plan->witness_key);
 		else if (plan->fence)
-			confwrite_print(out, " fence = ( { devices = \"bmc%u\"; } );", n + 1U);
+			confwrite_print(
+				out,
+				"\n\t  machine = \"%s\"; fence = ( { devices = \"bmc%u\"; } );",
+				plan->node[n].is_physical ? "physical" : "virtual", n + 1U);
 		(void)fputs(n + 1 < plan->n_nodes ? " },\n" : " }\n", out);
 	}
 	(void)fputs(");\n", out);
@@ -196,6 +210,7 @@ static void print_node_entries(const struct cluster_plan *plan, FILE *out)
 
 char *plan_format_config(const struct cluster_plan *plan)
 {
+	const bool arbiter_decides = *plan->arbiter && !plan->fence;
 	char *text = NULL;
 	size_t n = 0;
 	FILE *out = open_memstream(&text, &n);
@@ -210,9 +225,12 @@ char *plan_format_config(const struct cluster_plan *plan)
 		plan->cluster);
 	if (*plan->arbiter)
 		confwrite_print(out, " arbiter = \"%s\";", plan->arbiter);
-	if (*plan->arbiter && plan->arbiter_is_fast)
+	if (arbiter_decides && plan->arbiter_is_fast)
 		confwrite_print(out, " detection_time = \"%s\";", PLAN_FAST_DETECTION);
-	(void)fputs(plan->fence ? " takeover = \"fence\"; };\n" : " };\n", out);
+	if (*plan->watchdog)
+		confwrite_print(out, " watchdog = \"%s\";", plan->watchdog);
+	(void)fputs(plan_takes_over_by_fencing(plan) ? " takeover = \"fence\"; };\n" : " };\n",
+		    out);
 	if (plan->fence)
 		print_fence_devices(plan, out);
 	print_node_entries(plan, out);
@@ -223,8 +241,8 @@ char *plan_format_config(const struct cluster_plan *plan)
 				"\t); ",
 				plan->address);
 	if (*plan->address)
-		(void)fputs(plan->n_nodes > 2 || *plan->arbiter ? "park_timeout = \"1m\"; }\n);\n"
-								: "}\n);\n",
+		(void)fputs(plan->n_nodes > 2 || arbiter_decides ? "park_timeout = \"1m\"; }\n);\n"
+								 : "}\n);\n",
 			    out);
 	return fclose(out) == 0 ? text : NULL;
 }

@@ -40,6 +40,19 @@ int prompt_read_line(const char *text, bool hidden, char ret[SETUP_ANSWER_SIZE])
 	return 0;
 }
 
+bool prompt_confirm(const struct setup_options *options, const char *question, bool usual)
+{
+	char text[SETUP_ERRMSG_SIZE], line[SETUP_ANSWER_SIZE];
+
+	if (!options->interactive)
+		return usual;
+	(void)fflush(stdout);
+	(void)snprintf(text, sizeof text, "%s %s", question, usual ? "[Y/n]" : "[y/N]");
+	if (prompt_read_line(text, false, line) < 0)
+		return false;
+	return *line ? *line == 'y' || *line == 'Y' : usual;
+}
+
 int prompt_until_valid(const struct setup_options *options, const struct setup_prompt *prompt,
 		       struct cluster_plan *plan, char errmsg[SETUP_ERRMSG_SIZE])
 {

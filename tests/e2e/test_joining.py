@@ -54,6 +54,8 @@ class SetupMachines(FreshMachines):
         with open(f'{self.dir}/bin/systemctl', 'w', encoding='ascii') as f:
             f.write(f'#!/bin/sh\n: > {self.dir}/$(hostname).starts\n')
         os.chmod(f'{self.dir}/bin/systemctl', 0o755)
+        # On a physical machine, setup would enable the watchdog of the host that runs the tests.
+        os.symlink('/bin/true', f'{self.dir}/bin/systemd-detect-virt')
         self.env['PATH'] = f'{self.dir}/bin:{BIN}:{self.env["PATH"]}'
 
     def make_host(self, name):

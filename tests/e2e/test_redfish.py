@@ -18,6 +18,9 @@ from test_fencing import (
     start_served_watch,
 )
 from test_joining import SetupMachines
+from test_watchdog import FakeWatchdog
+
+IPMI_GUID = 'b123456789abcdefb123456789000002'
 
 
 @pytest.mark.slow
@@ -63,6 +66,14 @@ def test_swapped_addresses(use_cluster):
 class MachinesWithBmcs(SetupMachines):
     """The BMC of n1 (10.0.0.201) serves Redfish, and that of n2 (10.0.0.202) only IPMI."""
 
+    uuids = {}  # of the machines; by default they have none
+
+    def begin(self, node, *command, **options):
+        self.env['HOLDFAST_DMI_DIRECTORY'] = directory = f'{self.dir}/{node}.dmi'
+        os.makedirs(directory, exist_ok=True)
+        peers.write(f'{directory}/product_uuid', self.uuids.get(node, ''))
+        return super().begin(node, *command, **options)
+
     def start_bmcs(self):
         self.secret = f'{self.dir}/bmc.secret'
         peers.write(self.secret, 'secret\n')
@@ -78,7 +89,7 @@ class MachinesWithBmcs(SetupMachines):
         peers.write(
             f'{ipmi}/lan.conf',
             peers.LAN.format(
-                address='10.0.0.202', port=623, more='', guid=peers.GUID, here=peers.HERE, dir=ipmi
+                address='10.0.0.202', port=623, more='', guid=IPMI_GUID, here=peers.HERE, dir=ipmi
             ),
         )
         peers.write(f'{ipmi}/bmc.emu', peers.EMU)
@@ -106,7 +117,7 @@ class MachinesWithBmcs(SetupMachines):
             return '--bmc', address, '--bmc-user', 'admin', '--bmc-password', self.secret
 
         keyboard, terminal = os.openpty()
-        os.write(keyboard, f'{answer}\n'.encode())
+        os.write(keyboard, f'{answer}\n'.encode() * 3)  # one certificate, two identities
         setup = self.begin(
             'n1',
             'setup',
@@ -158,3 +169,30 @@ def test_setup_detects_redfish_and_ipmi(use_cluster):
         '"fence_holdfast_redfish"' in first and f'ssl_pin = "{c.certificate.pin}"' in first, first
     )
     check('"fence_holdfast_ipmi"' in second and 'ssl_pin' not in second, second)
+    check('takeover = "fence"' in first and 'priority_delay' not in first, first)
+    check('Is 10.0.0.202 the BMC of n2?' in output and 'adds 33 s more' in output, output)
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_setup_settles_identities_and_enables_the_watchdog(use_cluster):
+    c = use_cluster(MachinesWithBmcs())
+    device = FakeWatchdog(c, 'both')  # The machines test it one after the other.
+    try:
+        c.make_net()
+        c.start_bmcs()
+        c.uuids = {'n1': IPMI_GUID, 'n2': peers.GUID}
+        code, output = c.set_up()
+        check(code == 1 and 'is that of n2, not of n1' in output and c.is_unconfigured(), output)
+        c.uuids = {'n1': peers.GUID, 'n2': IPMI_GUID}
+        code, output = c.set_up('--watchdog', f'{device.dir}/absent')
+        check(code == 1 and 'cannot use the watchdog' in output and c.is_unconfigured(), output)
+        code, output = c.set_up('--watchdog', device.path, '--machine', 'physical')
+        check(code == 0 and output.count('reports the identity of that machine') == 2, output)
+        check(len(device.all('open')) == len(device.all('disable')) == 2, f'{device.lines()}')
+    finally:
+        device.end()
+    with open(f'{c.dir}/n2.root/etc/holdfast/holdfast.conf', encoding='utf-8') as f:
+        text = f.read()
+    for setting in (f'watchdog = "{device.path}"', 'machine = "physical"', 'machine = "virtual"'):
+        check(setting in text, text)

@@ -174,6 +174,44 @@ TEST(generated_config_is_valid)
 	free(text);
 }
 
+TEST(lease_replaces_fencing_only_on_physical_machines_with_a_majority)
+{
+	plan = (struct cluster_plan){.fence = true, .n_nodes = 2};
+	plan.node[0].is_physical = plan.node[1].is_physical = true;
+	assert_true(plan_takes_over_by_fencing(&plan));
+	plan.node[plan.n_nodes++].witness = true;
+	assert_false(plan_takes_over_by_fencing(&plan));
+	plan.node[1].is_physical = false;
+	assert_true(plan_takes_over_by_fencing(&plan));
+}
+
+static int settle_second_bmc(const char *ip, const char *uuid, const char *serial)
+{
+	struct bmc *bmc = &plan.node[1].bmc;
+	char errmsg[SETUP_ERRMSG_SIZE];
+
+	(void)snprintf(bmc->ip, sizeof bmc->ip, "%s", ip);
+	(void)snprintf(bmc->uuid, sizeof bmc->uuid, "%s", uuid);
+	(void)snprintf(bmc->serial, sizeof bmc->serial, "%s", serial);
+	return protection_settle_identity(&(struct setup_options){0}, &plan, 1, errmsg);
+}
+
+TEST(unattended_setup_refuses_only_a_bmc_that_is_certainly_wrong)
+{
+	static const char first[] = "00112233445566778899aabbccddeeff",
+			  second[] = "a0a1a2a3b0b1c0c1d0d1e0e1e2e3e4e5",
+			  odd[] = "31303735002590a1b2c3000000000000";
+
+	plan = (struct cluster_plan){.n_nodes = 2, .node = {{.bmc.ip = "bmc1"}}};
+	plan.node[0].identity = fence_identity_parse(first, "S-1", "");
+	plan.node[1].identity = fence_identity_parse(second, "S-2", "");
+	assert_int_equal(settle_second_bmc("bmc2", second, ""), 0);
+	assert_int_equal(settle_second_bmc("bmc2", odd, ""), 0);
+	assert_int_equal(settle_second_bmc("bmc2", first, ""), -EINVAL);
+	assert_int_equal(settle_second_bmc("bmc1", "", ""), -EINVAL);
+	assert_int_equal(settle_second_bmc("bmc2", odd, "S-7"), -ECANCELED);
+}
+
 TEST(machine_description_round_trip)
 {
 	struct machine m, again;
