@@ -7,7 +7,8 @@ from lint_cache import snapshot
 REGISTER = 'tests/lint/timers.txt'
 SOURCES = r'(agent/(?!manager/report/)|disk/|fence/run/|lib/(resource|config)/).*\.[ch]'
 TIMER = re.compile(
-    r'#define (\w+_(?:US|MS|S|TICKS|SAMPLES|TO_FAIL))\s|KEY\("(\w+)", (?:optional_)?duration\)'
+    r'#define (\w+_(?:US|MS|S|TICKS|SAMPLES|TO_FAIL))\s|'
+    r'KEY\("(\w+)", (?:(?:optional_)?duration|priority_delay|fence_timeout)\)'
 )
 # These words say that a timer only sets the pace of some work.
 PACE = re.compile(
