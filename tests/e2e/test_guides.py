@@ -447,8 +447,8 @@ def test_nodes(use_cluster):
 
 def test_monitoring(pair):
     for node in pair.names:
-        pair.write(node, '/usr/bin/mail', '#!/bin/sh\n{ echo "$@"; cat; } | logger -t mail\n')
-        pair.run(node, 'chmod 755 /usr/bin/mail; useradd nagios')
+        pair.write(node, '/usr/sbin/sendmail', '#!/bin/sh\n{ echo "$@"; cat; } | logger -t mail\n')
+        pair.run(node, 'chmod 755 /usr/sbin/sendmail; useradd nagios')
     pair.run('n1', 'holdfast certificate renew --yes')
     with Guide(pair, 'monitoring.md'):
         pass
