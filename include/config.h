@@ -669,6 +669,16 @@ const char *config_find_delay_obstacle(const struct config *config, uint16_t gro
 bool config_is_volume_paired(const struct config *config, uint8_t volume);
 bool config_group_has_volume(const struct config *config, uint16_t group);
 /*
+ * Returns true if takeovers rely on leases, but that of this group waits for fencing: neither
+ * isolation nor a watchdog stops the group, or one of its nodes is declared virtual (rule Q8).
+ */
+bool config_group_needs_fencing(const struct config *config, uint16_t group);
+bool config_has_group_needing_fencing(const struct config *config);
+/* Returns true if each takeover of the group waits for fencing, by Q8 or by the takeover mode. */
+bool config_fences_for_group(const struct config *config, uint16_t group);
+/* Returns false if fencing breaks ties, or a node is declared virtual. */
+bool config_could_take_over_by_lease(const struct config *config);
+/*
  * Returns true if the resource is a shared disk to which a paused owner could write after a
  * takeover, because it has neither a reservation nor fencing (rule E38).
  */

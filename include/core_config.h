@@ -98,6 +98,8 @@ struct core_group_config {
 	uint8_t standby_of;
 	/* Every node in `nodes` has a watchdog, without which it may not run the group (W1, W3). */
 	bool needs_watchdog;
+	/* An expired lease does not prove that this group has stopped, so a takeover fences (Q8). */
+	bool needs_fencing;
 	/*
 	 * For a group that cannot stop because of a disk (U15c, G100a). `lease_suffices`: the group
 	 * may start elsewhere once its node has no lease. `reset_action` is the enum final_action

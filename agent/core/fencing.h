@@ -24,11 +24,8 @@ void power_on_after_interrupted_reboot(struct core *c, uint8_t target, bool requ
 
 /* ---- agent/core/fence/fence_plan.c: choosing fence targets and executors ---- */
 void fence_plan_and_execute(struct core *c);
-/*
- * Returns whether the start of a group would have to wait for an absent node to be confirmed down,
- * although no fence device is known to be able to fence that node.
- */
-bool fence_has_unfenceable_node(const struct core *c);
+/* Whether `nodes` has a node that no member is known to be able to fence. */
+bool fence_has_unfenceable_node(const struct core *c, node_mask nodes);
 uint8_t fence_find_working_executor(const struct core *c, unsigned int target);
 /*
  * Returns whether this node trusts the reports of the fence devices in fencing level `level` of

@@ -109,7 +109,9 @@ static bool could_confirm_down(const struct predictor *f, unsigned int lost, uin
 		f->loss == LOSS_CRASH && record_get_leak_node(&c->desired.groups[group]) == lost;
 	unsigned int n;
 
-	if ((f->loss == LOSS_CRASH && votes_takeover_needs_fencing(c)) ||
+	targets |= down_nodes_to_fence_for_group(c, group);
+	if ((f->loss == LOSS_CRASH &&
+	     (votes_takeover_needs_fencing(c) || c->cfg.groups[group].needs_fencing)) ||
 	    ((leaks || placement_stop_failed_on(c, group, lost)) &&
 	     !c->cfg.groups[group].needs_watchdog))
 		targets |= lost == NODE_NONE ? 0 : node_bit(lost);

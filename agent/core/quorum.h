@@ -150,8 +150,13 @@ uint64_t down_arbiter_wait_us(const struct core *c);
 void down_update_released_nodes(struct core *c);
 /* With takeover = "fence": returns the absent nodes that only fencing can confirm down (G3). */
 node_mask down_nodes_needing_fencing(const struct core *c);
-/* Whether all `nodes` are confirmed down (J8). */
+/* The same for one group, which may need fencing in either takeover mode (Q8). */
+node_mask down_nodes_to_fence_for_group(const struct core *c, uint16_t group);
+/* Returns the absent nodes that may run the group even when their leases have expired (Q8). */
+node_mask down_nodes_outlasting_lease(const struct core *c, uint16_t group);
 bool down_all_confirmed(const struct core *c, node_mask nodes);
+/* Whether all `nodes` are confirmed down for every group, so that they can be forgotten (J8). */
+bool down_allows_removal(const struct core *c, node_mask nodes);
 /* Like down_all_confirmed(), but an expired lease does not count as a confirmation (J9). */
 bool down_all_confirmed_stopped(const struct core *c, node_mask nodes);
 

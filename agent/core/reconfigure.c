@@ -404,8 +404,9 @@ int core_check_member_change(const struct core *c, const struct core_config *con
 
 	if (!may_replace_nodes(c, config))
 		return -EINVAL;
-	return r > 0 && !down_all_confirmed(c, member_change_removed_nodes(c, config)) ? -EADDRINUSE
-										       : r;
+	return r > 0 && !down_allows_removal(c, member_change_removed_nodes(c, config))
+		       ? -EADDRINUSE
+		       : r;
 }
 
 int core_reconfigure(const struct core *old, const struct core_config *config, struct core **ret)

@@ -1066,7 +1066,7 @@ static uint8_t handle_group_pause(struct core *c, const struct request *r)
 	 * An absent node is not confirmed down, so the group would stop and could not start again
 	 * (G3).
 	 */
-	if (record->owner != NODE_NONE && down_nodes_needing_fencing(c))
+	if (record->owner != NODE_NONE && down_nodes_to_fence_for_group(c, r->group))
 		return REPLY_NOT_CONFIRMED_DOWN;
 	if (record->owner != NODE_NONE && placement_has_failed_probe(c, r->group))
 		return REPLY_UNMET_PREREQ;
@@ -1181,7 +1181,7 @@ static uint8_t handle_group_move(struct core *c, const struct request *r)
 	if (target == current && target == c->desired.groups[r->group].owner &&
 	    !colocation_move_is_pending(&c->desired.groups[r->group]))
 		return REPLY_NOTHING_TO_DO;
-	if (current != NODE_NONE && current != target && down_nodes_needing_fencing(c))
+	if (current != NODE_NONE && current != target && down_nodes_to_fence_for_group(c, r->group))
 		/*
 		 * An absent node is not confirmed down, so the group would stop and could not start
 		 * again.

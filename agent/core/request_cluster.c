@@ -136,7 +136,7 @@ static bool may_change_membership(const struct core *c)
 
 	return votes_is_majority(c, members) && !stays_reduced &&
 	       !(halves && (votes_voting_nodes(c) & ~members & ~c->reconfig.removes)) &&
-	       down_all_confirmed(c, c->reconfig.removes) &&
+	       down_allows_removal(c, c->reconfig.removes) &&
 	       (!c->reconfig.changes_takeover ||
 		down_all_confirmed_stopped(c, votes_all_nodes(c) & ~members));
 }
@@ -421,7 +421,6 @@ static uint8_t check_leave_is_safe(const struct core *c, uint8_t node)
 	if (!node_mask_has(local_hb(c)->installed.members, node) || node_is_leaving(c, node))
 		return REPLY_NONE;
 	bool needed = c->cfg.nodes[node].votes && !votes_keep_quorum_after_leave(c, staying);
-	bool stuck = fence_has_unfenceable_node(c);
 
 	/* The node gives up its vote, but only when the absent nodes are confirmed down (V12). */
 	if (needed && voters_may_reduce_to(c, staying)) {
@@ -429,14 +428,14 @@ static uint8_t check_leave_is_safe(const struct core *c, uint8_t node)
 			return REPLY_NOT_CONFIRMED_DOWN;
 		needed = false;
 	}
-	for (uint16_t g = 0; (needed || stuck) && g < c->cfg.n_groups; g++) {
+	for (uint16_t g = 0; g < c->cfg.n_groups; g++) {
 		node_mask on = members_running_group(c, g);
 		bool stays = on & staying,
 		     moves = on && !stays && placement_any_eligible(c, g, staying);
 
 		if (needed && (stays || moves))
 			return REPLY_NEEDED_FOR_QUORUM;
-		if (stuck && moves)
+		if (moves && fence_has_unfenceable_node(c, down_nodes_to_fence_for_group(c, g)))
 			return REPLY_NOT_CONFIRMED_DOWN;
 	}
 	for (uint16_t g = 0; g < c->cfg.n_groups; g++)

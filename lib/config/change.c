@@ -350,6 +350,9 @@ char *config_list_restart_reasons(const struct config *from, const struct config
 	    !(hot_restart &&
 	      (waits_equally_for_watchdogs(from, to) || can_change_margin_online(from, to))))
 		(void)fputs("use of watchdogs, or their lease_margin\n", out);
+	if (!takeover && !hot_restart &&
+	    config_hash_fenced_groups(from) != config_hash_fenced_groups(to))
+		(void)fputs("which groups need fencing for a takeover\n", out);
 	if (!hot_restart &&
 	    changes_cluster_watchdog(from, to)) /* A daemon opens it at its start. */
 		(void)fputs("watchdog of cluster\n", out);

@@ -84,7 +84,8 @@ static uint64_t default_detection_us(const struct config *config)
 		return USEC_PER_SEC;
 	if (config->takeover != TAKEOVER_LEASE || config_has_quorum_disk(config) ||
 	    config_has_arbiter(config) || config->kernel_support == KERNEL_SUPPORT_OFF ||
-	    config_count_nodes(config) > SMALL_CLUSTER_NODES)
+	    config_count_nodes(config) > SMALL_CLUSTER_NODES ||
+	    config_has_group_needing_fencing(config))
 		return USEC_PER_SEC;
 	for (uint16_t i = 0; i < config->n_resources; i++)
 		/* An administrator chooses isolation for the sake of a fast failover. */

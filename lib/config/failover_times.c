@@ -205,8 +205,9 @@ void config_compute_failover_times(const struct config *config, struct config_fa
 	 * once.
 	 */
 	times.takeover.worst_us = MAX(times.view.worst_us, times.lease.worst_us) + t->interval_us;
-	if (config->takeover == TAKEOVER_FENCE) {
+	if (config->takeover == TAKEOVER_FENCE || config_has_group_needing_fencing(config))
 		compute_fence_times(config, &times);
+	if (config->takeover == TAKEOVER_FENCE) {
 		times.takeover = times.fenced;
 		times.takeover.worst_us = times.last_level.worst_us + t->interval_us;
 	}
@@ -299,9 +300,13 @@ struct config_span config_group_takeover_time(const struct config *config, uint1
 			      ? 0
 			      : config->groups[group].failover_delay_us;
 	const struct config_span *t = &times->takeover, *view = &times->view;
+	const struct config_span fenced = {times->fenced.best_us, times->fenced.typical_us,
+					   times->last_level.worst_us + config->timing.interval_us};
 
+	if (config_group_needs_fencing(config, group))
+		t = &fenced;
 	/* The delay begins with the new view. The lease expires meanwhile, but fencing waits. */
-	if (config->takeover == TAKEOVER_FENCE)
+	if (config_fences_for_group(config, group))
 		view = t;
 	return (struct config_span){MAX(t->best_us, view->best_us + us),
 				    MAX(t->typical_us, view->typical_us + us),

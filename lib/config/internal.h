@@ -255,6 +255,8 @@ uint64_t config_watchdog_margin_us(const struct config *config,
 void config_resolve_watchdog(struct config *config);
 /* Returns whether the resource's isolation is meant to replace the watchdog (rules K18, K26). */
 bool config_relies_on_isolation(const struct resource_config *resource);
+/* Returns a hash of the set of groups that need fencing, or 0 if there are none (rule Q8). */
+uint64_t config_hash_fenced_groups(const struct config *config);
 /* Returns whether isolate_on_quorum_loss makes a takeover in this group safe (rule K18). */
 bool config_isolation_counts(const struct config *config, uint16_t group);
 /* Returns how long the nodes may take to stop their groups after the site lease has expired. */

@@ -5,6 +5,7 @@
  */
 #include "lib/config/internal.h"
 #include "include/resource_type.h"
+#include "lib/util/hash.h"
 
 /* ---- even splits ---- */
 
@@ -91,7 +92,8 @@ bool config_relies_on_leases(const struct config *config)
 static bool group_relies_on_leases(const struct config *config, uint16_t group)
 {
 	const struct group_config *g = &config->groups[group];
-	bool leases = config->takeover == TAKEOVER_LEASE;
+	bool leases =
+		config->takeover == TAKEOVER_LEASE && !config_group_needs_fencing(config, group);
 
 	for (uint8_t i = 0; i < g->n_nodes; i++)
 		leases |= config_storage_fence_levels(config, g->nodes[i]) != 0;
@@ -150,17 +152,12 @@ bool config_isolation_counts(const struct config *config, uint16_t group)
 	       !config_group_needs_site_lease(config, group);
 }
 
-/*
- * Returns the kinds of resources in a group that need a watchdog. Without a watchdog, these
- * resources would keep running after lease expiry if the daemon hung.
- */
-static struct config_unenforced find_resources_needing_watchdog(const struct config *config,
+/* Returns the kinds of resources that would keep running after lease expiry if the daemon hung. */
+static struct config_unenforced find_resources_outlasting_lease(const struct config *config,
 								uint16_t group)
 {
 	struct config_unenforced found = {false, false};
 
-	if (!group_relies_on_leases(config, group))
-		return found;
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *resource = &config->resources[i];
 
@@ -179,6 +176,88 @@ static struct config_unenforced find_resources_needing_watchdog(const struct con
 	}
 	return found;
 }
+
+static struct config_unenforced find_resources_needing_watchdog(const struct config *config,
+								uint16_t group)
+{
+	return group_relies_on_leases(config, group)
+		       ? find_resources_outlasting_lease(config, group)
+		       : (struct config_unenforced){false, false};
+}
+
+/* ---- groups that a lease does not protect (Q8) ---- */
+
+static bool can_power_off_every_host(const struct config *config)
+{
+	for (uint8_t n = 0; n < config->n_nodes; n++) {
+		const struct node_config *node = &config->nodes[n];
+
+		if (!node->witness && !node->removed &&
+		    (!node->n_fence_levels || config_storage_fence_levels(config, n)))
+			return false;
+	}
+	return true;
+}
+
+static bool may_run_on_virtual_machine(const struct config *config, uint16_t group)
+{
+	const struct group_config *g = &config->groups[group];
+
+	for (uint8_t i = 0; i < g->n_nodes; i++)
+		if (config->nodes[g->nodes[i]].machine == MACHINE_VIRTUAL)
+			return true;
+	return false;
+}
+
+bool config_group_needs_fencing(const struct config *config, uint16_t group)
+{
+	const struct group_config *g = &config->groups[group];
+
+	if (config->takeover != TAKEOVER_LEASE || !can_power_off_every_host(config) ||
+	    is_plain_pair(config) || g->n_nodes < 2 || g->accept_split_brain_risk ||
+	    config_group_needs_site_lease(config, group))
+		return false;
+	struct config_unenforced found = find_resources_outlasting_lease(config, group);
+
+	return may_run_on_virtual_machine(config, group) ||
+	       (!config->watchdog.device && (found.addresses || found.programs));
+}
+
+bool config_has_group_needing_fencing(const struct config *config)
+{
+	for (uint16_t g = 0; g < config->n_groups; g++)
+		if (config_group_needs_fencing(config, g))
+			return true;
+	return false;
+}
+
+bool config_fences_for_group(const struct config *config, uint16_t group)
+{
+	return config->takeover == TAKEOVER_FENCE || config_group_needs_fencing(config, group);
+}
+
+uint64_t config_hash_fenced_groups(const struct config *config)
+{
+	uint64_t sum = 0;
+
+	for (uint16_t g = 0; g < config->n_groups; g++) {
+		const char *name = config->groups[g].name;
+
+		if (config_group_needs_fencing(config, g))
+			sum += hash64(HASH64_INIT, name, strlen(name));
+	}
+	return sum;
+}
+
+bool config_could_take_over_by_lease(const struct config *config)
+{
+	for (uint8_t n = 0; n < config->n_nodes; n++)
+		if (!config->nodes[n].witness && config->nodes[n].machine == MACHINE_VIRTUAL)
+			return false;
+	return config_has_quorum_disk(config) || !config_is_even_split_possible(config);
+}
+
+/* ---- volumes and shared disks ---- */
 
 bool config_group_has_volume(const struct config *config, uint16_t group)
 {
@@ -212,7 +291,7 @@ bool config_is_disk_exposed(const struct config *config, const struct resource_c
 	struct shared_disk disk;
 
 	/* In manual mode, an administrator confirms that the former owner is off. */
-	if (config->takeover == TAKEOVER_FENCE || config_is_manual_mode(config) ||
+	if (config_fences_for_group(config, resource->group) || config_is_manual_mode(config) ||
 	    group->n_nodes < 2 || group->accept_split_brain_risk)
 		return false;
 	if (!resource->type || is_on_volume(config, resource))
@@ -232,7 +311,7 @@ bool config_lease_suffices(const struct config *config, uint16_t group)
 		if (config->resources[i].group == group &&
 		    resource_uses_reservation(&config->resources[i]))
 			return false;
-	return config->takeover == TAKEOVER_LEASE && config_group_has_volume(config, group) &&
+	return !config_fences_for_group(config, group) && config_group_has_volume(config, group) &&
 	       !found.addresses && !found.programs;
 }
 
@@ -341,7 +420,8 @@ bool config_relies_on_watchdogs(const struct config *config)
 
 bool config_changes_takeover(const struct config *from, const struct config *to)
 {
-	if (from->takeover != to->takeover)
+	if (from->takeover != to->takeover ||
+	    config_hash_fenced_groups(from) != config_hash_fenced_groups(to))
 		return true;
 	return from->timing.lease_margin_us != to->timing.lease_margin_us &&
 	       (config_relies_on_watchdogs(from) || config_relies_on_watchdogs(to));

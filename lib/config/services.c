@@ -172,7 +172,7 @@ const char *config_name_protection(const struct config *config,
 		return "none";
 	if (config_group_needs_watchdog(config, resource->group))
 		return "watchdog";
-	if (config->takeover == TAKEOVER_FENCE)
+	if (config_fences_for_group(config, resource->group))
 		return "fencing";
 	if (resource->isolated && !resource->best_effort_isolation)
 		return "isolation";

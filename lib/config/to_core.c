@@ -45,6 +45,9 @@ static uint64_t compute_safety_hash(const struct config *config)
 	 */
 	hash = hash64_u64(hash,
 			  config_relies_on_watchdogs(config) ? config->timing.lease_margin_us : 0);
+	/* Without such groups, the hash must equal that of version 0.11.0 (rule Q8). */
+	if (config_has_group_needing_fencing(config))
+		hash = hash64_u64(hash, config_hash_fenced_groups(config));
 	hash = hash64_u64(hash, config->n_links);
 	hash = hash64_u64(hash, config->n_nodes);
 	for (uint8_t i = 0; i < config->n_nodes; i++) {
@@ -191,12 +194,12 @@ static enum resource_recheck choose_recheck(const struct resource_config *resour
  */
 static uint8_t choose_reset_action(const struct config *config, uint16_t group)
 {
-	if (!config_group_has_volume(config, group) && config->takeover != TAKEOVER_FENCE &&
+	if (!config_group_has_volume(config, group) && !config_fences_for_group(config, group) &&
 	    !config_group_has_watched_services(config, group))
 		return FINAL_NONE;
 	if (config->watchdog.device)
 		return FINAL_WATCHDOG_RESET;
-	return config->takeover == TAKEOVER_FENCE ? FINAL_PANIC : FINAL_NONE;
+	return config_fences_for_group(config, group) ? FINAL_PANIC : FINAL_NONE;
 }
 
 /*
@@ -234,6 +237,7 @@ static void objects_to_core(const struct config *config, struct core_config *ret
 	for (uint16_t i = 0; i < config->n_groups; i++) {
 		memcpy(&ret->groups[i], &config->groups[i], sizeof ret->groups[i]);
 		ret->groups[i].needs_watchdog = config_group_has_watched_services(config, i);
+		ret->groups[i].needs_fencing = config_group_needs_fencing(config, i);
 		if (!config_can_park_group(config, i) && !config_is_parking_hashed(config, i))
 			ret->groups[i].park_timeout_us = 0;
 		/* With these tie-breakers, the word of version 0.10.0 covers no group (L35). */
@@ -250,8 +254,9 @@ static void objects_to_core(const struct config *config, struct core_config *ret
 		ret->resources[i].recheck = choose_recheck(&config->resources[i]);
 		ret->resources[i].restart_if_found =
 			config->resources[i].isolated && !config->resources[i].type->get_unit;
-		ret->resources[i].parks_only_checked = config->resources[i].best_effort_isolation &&
-						       config->takeover != TAKEOVER_FENCE;
+		ret->resources[i].parks_only_checked =
+			config->resources[i].best_effort_isolation &&
+			!config_fences_for_group(config, config->resources[i].group);
 		ret->resources[i].reserved = resource_uses_reservation(&config->resources[i]);
 		ret->resources[i].reset_if_blocking = ret->resources[i].reserved &&
 						      config->watchdog.device &&

@@ -8,7 +8,7 @@
  */
 #define OWNER 2
 #define LEASE 2
-#ifdef SHORTER
+#if defined(SHORTER) || defined(FENCED)
 #define MARGIN(i) (switched[i] -> 1 : 5)
 #else
 #define MARGIN(i) (switched[i] -> 5 : 1)
@@ -30,6 +30,17 @@ bit runs, hangs, confirmed_off;
 #define NEEDS_OFF(i) false
 #else
 #define NEEDS_OFF(i) (knows[i] && !over[i])
+#endif
+/* FENCED removes the watchdog while the service runs, so its group then needs fencing (Q8). */
+#ifdef FENCED
+#define OUTLASTS_LEASE(i) switched[i]
+#else
+#define OUTLASTS_LEASE(i) false
+#endif
+#ifdef MUTANT_GROUP_BY_LEASE
+#define LEASE_COUNTS !NEEDS_OFF(0)
+#else
+#define LEASE_COUNTS (!NEEDS_OFF(0) && !OUTLASTS_LEASE(0))
 #endif
 #ifdef MUTANT_EARLY_END
 #define OWNER_IS_DONE true
@@ -75,7 +86,7 @@ active proctype cluster()
 end:	do
 	GRANTOR(0) GRANTOR(1)
 	:: d_step { DOWN(wait[0]); DOWN(wait[1]); DOWN(lease); DOWN(timer);
-		runs = (timer -> runs : 0); printf("time passes\n") }
+		runs = (timer || OUTLASTS_LEASE(OWNER) -> runs : 0); printf("time passes\n") }
 	:: d_step { !runs && !hangs && lease && MAY_RUN -> runs = 1; printf("the service starts\n") }
 	:: d_step { runs && !hangs -> runs = 0; printf("the service stops\n") }
 	:: d_step { !hangs -> hangs = 1; printf("the owner hangs\n") }
@@ -87,7 +98,7 @@ end:	do
 		printf("a view without the owner is installed\n") }
 	:: d_step { excluded && !confirmed_off -> confirmed_off = 1; runs = 0; hangs = 1;
 		printf("the owner is switched off\n") }
-	:: d_step { excluded && AGREE && (confirmed_off || (!NEEDS_OFF(0) && !wait[0] && !wait[1]))
+	:: d_step { excluded && AGREE && (confirmed_off || (LEASE_COUNTS && !wait[0] && !wait[1]))
 		-> printf("node 0 takes over\n"); assert(!runs) }
 	od
 }

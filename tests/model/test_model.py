@@ -104,6 +104,7 @@ CONFIGURATIONS = {
     'y_config': 'CONFIG',
     'j_longer': '',
     'j_shorter': 'SHORTER',
+    'j_fenced': 'FENCED',
 }
 # Configurations with larger bounds, which are checked only with FULL=1. They need up to 7 GB each.
 FULL_CONFIGURATIONS = {
@@ -279,6 +280,7 @@ MUTANTS = {
     'j_early_end': 'SHORTER',
     'j_old_grants': '',
     'j_still_needed': 'SHORTER',
+    'j_group_by_lease': 'FENCED',
     'x_rejoin': '',
     'x_no_lease': '',
     'x_old_lease': '',

@@ -191,6 +191,20 @@ story the core learns which groups need the watchdog (W3, K18, A5)
 	put (FIP("ip") ",") after "resources = ("; db accepts the risk
 	not config_isolation_counts(g0)
 
+define all three have devices
+	add devices for n0 and n1; n2 is fenced by c
+	put "{ name = 'c'; agent = 'fence_x'; parameters = { ip = '3'; }; }," after "devices = ("
+condition the group needs fencing: core(n0).groups[g0].needs_fencing
+
+story a group needs fencing only if its lease proves nothing (Q8)
+	a cluster of three; add a program; all three have devices; the group needs fencing
+	a program with a watchdog of 4s; all three have devices; not the group needs fencing
+	n1 has "machine = 'virtual';"; the group needs fencing
+	a cluster of three; a unit that is isolated; all three have devices
+	not the group needs fencing; n1 has "machine = 'virtual';"; the group needs fencing
+	a cluster of three; add a program; all three have devices; g accepts the risk
+	not the group needs fencing
+
 story only a group that the lease filter blocks is parked (L30, L35)
 	a cluster of three; a unit that is isolated; set groups[g0].park_timeout_us=9s
 	core(n0).groups[g0].park_timeout_us = 9s

@@ -177,11 +177,11 @@ static bool no_member_can_fence(const struct core *c, unsigned int target)
 	return true;
 }
 
-bool fence_has_unfenceable_node(const struct core *c)
+bool fence_has_unfenceable_node(const struct core *c, node_mask nodes)
 {
 	unsigned int n;
 
-	node_mask_for_each (n, down_nodes_needing_fencing(c)) {
+	node_mask_for_each (n, nodes) {
 		if (no_member_can_fence(c, n))
 			return true;
 	}

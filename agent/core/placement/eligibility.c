@@ -342,8 +342,9 @@ uint8_t placement_find_blocking_absentee(const struct core *c, uint16_t group,
 		found = are_group_fips_blocked(c, group, a) ? found : (uint8_t)a;
 	if (found != NODE_NONE)
 		return found;
+	node_mask outlasting = down_nodes_outlasting_lease(c, group);
 	node_mask_for_each (a, votes_all_nodes(c) & ~local_hb(c)->installed.members) {
-		if (may_be_stuck_on_absent_node(c, group, a))
+		if (node_mask_has(outlasting, a) || may_be_stuck_on_absent_node(c, group, a))
 			return (uint8_t)a;
 	}
 	return NODE_NONE;

@@ -762,6 +762,10 @@ static bool schedule_all_groups(struct core *c, bool in_sync)
 				need_fencing |
 				(unconfirmed ? 0
 					     : node_bit_or_empty(c->groups.entries[g].may_run_on));
+		/* Waiting for the lease first would gain nothing (Q8). */
+		if (c->cfg.groups[g].needs_fencing && all_members_accepted_view(c) &&
+		    is_ready_to_assign(c, g))
+			needed |= down_nodes_to_fence_for_group(c, g);
 		/* The group is free if no absent node may still run it. */
 		bool free = c->groups.entries[g].may_run_on == NODE_NONE;
 		if (owner_wait_applies(c, g))

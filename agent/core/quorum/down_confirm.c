@@ -5,6 +5,9 @@
  */
 #include "agent/core/state.h"
 
+/* Which evidence a caller accepts. */
+enum evidence { LEASE_COUNTS, MUST_BE_STOPPED };
+
 /*
  * Returns when the grants from member `b` to node `a` have expired, according to the newest
  * heartbeat of `b`. Returns HA_TIME_NEVER if the heartbeat reports UINT32_MAX, which means that no
@@ -67,10 +70,10 @@ static bool was_off_since_member_start(const struct core *c, unsigned int a, uns
  * first (L5).
  */
 static bool get_incarnation_end_time(const struct core *c, unsigned int a, uint64_t incarnation,
-				     ha_time *ret_at)
+				     enum evidence evidence, ha_time *ret_at)
 {
 	const struct peer *absent = &c->peers[a];
-	bool needs_off = votes_takeover_needs_fencing(c) || !incarnation;
+	bool needs_off = evidence == MUST_BE_STOPPED || !incarnation;
 	ha_time at = HA_TIME_ZERO;
 	unsigned int b;
 
@@ -103,11 +106,11 @@ static bool get_incarnation_end_time(const struct core *c, unsigned int a, uint6
  * a later incarnation. If such grants have yet to expire, lowers *ret_at to their expiry time.
  */
 static bool has_incarnation_ended(const struct core *c, unsigned int a, uint64_t incarnation,
-				  ha_time *ret_at)
+				  enum evidence evidence, ha_time *ret_at)
 {
 	ha_time at;
 
-	if (!get_incarnation_end_time(c, a, incarnation, &at))
+	if (!get_incarnation_end_time(c, a, incarnation, evidence, &at))
 		return false;
 	if (ha_time_reached(at, c->now))
 		return true;
@@ -275,7 +278,8 @@ static ha_time address_expiry(const struct core *c, unsigned int a)
  * Returns the evidence that absent node `a` runs nothing. If there is none yet, *ret_at is the time
  * at which lease expiry will provide the evidence, or HA_TIME_NEVER.
  */
-enum down_confirmation down_get_confirmation(const struct core *c, unsigned int a, ha_time *ret_at)
+static enum down_confirmation find_confirmation(const struct core *c, unsigned int a,
+						enum evidence evidence, ha_time *ret_at)
 {
 	const struct peer *p = &c->peers[a];
 	ha_time at = HA_TIME_NEVER;
@@ -285,15 +289,16 @@ enum down_confirmation down_get_confirmation(const struct core *c, unsigned int 
 		return DOWN_NEVER_HOSTS;
 	if (view_lacks_disk_lock(c))
 		return DOWN_UNCONFIRMED;
-	if (p->left_incarnation && has_incarnation_ended(c, a, p->left_incarnation, ret_at))
+	if (p->left_incarnation &&
+	    has_incarnation_ended(c, a, p->left_incarnation, evidence, ret_at))
 		return DOWN_LEFT;
 	if (is_release_confirmed_by_quorum(c, a))
 		return DOWN_RELEASED;
 	if (!p->reachable && (p->fenced_incarnation || p->fenced_at.us) &&
-	    has_incarnation_ended(c, a, p->fenced_incarnation, ret_at) &&
+	    has_incarnation_ended(c, a, p->fenced_incarnation, evidence, ret_at) &&
 	    is_storage_fencing_current(c, a, ret_at) && storage_fenced_lease_expired(c, a, ret_at))
 		return c->cfg.nodes[a].storage_levels ? DOWN_STORAGE_FENCED : DOWN_FENCED;
-	if (votes_takeover_needs_fencing(c) || !node_has_accepted_view(c, c->self) ||
+	if (evidence == MUST_BE_STOPPED || !node_has_accepted_view(c, c->self) ||
 	    !get_cluster_grant_expiry(c, a, &at))
 		return DOWN_UNCONFIRMED;
 	/*
@@ -313,19 +318,41 @@ enum down_confirmation down_get_confirmation(const struct core *c, unsigned int 
 	return DOWN_UNCONFIRMED;
 }
 
-node_mask down_nodes_needing_fencing(const struct core *c)
+enum down_confirmation down_get_confirmation(const struct core *c, unsigned int a, ha_time *ret_at)
+{
+	return find_confirmation(
+		c, a, votes_takeover_needs_fencing(c) ? MUST_BE_STOPPED : LEASE_COUNTS, ret_at);
+}
+
+/* With `for_ever`, leaves out the nodes whose confirmation will come by waiting. */
+static node_mask find_nodes_not_stopped(const struct core *c, bool for_ever)
 {
 	node_mask mask = 0;
 	unsigned int a;
 	ha_time at;
 
-	if (!votes_takeover_needs_fencing(c))
-		return 0;
 	node_mask_for_each (a, votes_all_nodes(c) & ~local_hb(c)->installed.members) {
-		if (down_get_confirmation(c, a, &at) == DOWN_UNCONFIRMED && at.us == UINT64_MAX)
+		if (find_confirmation(c, a, MUST_BE_STOPPED, &at) == DOWN_UNCONFIRMED &&
+		    (!for_ever || at.us == UINT64_MAX))
 			mask |= node_bit(a);
 	}
 	return mask;
+}
+
+node_mask down_nodes_needing_fencing(const struct core *c)
+{
+	return votes_takeover_needs_fencing(c) ? find_nodes_not_stopped(c, true) : 0;
+}
+
+node_mask down_nodes_to_fence_for_group(const struct core *c, uint16_t group)
+{
+	return c->cfg.groups[group].needs_fencing ? find_nodes_not_stopped(c, true)
+						  : down_nodes_needing_fencing(c);
+}
+
+node_mask down_nodes_outlasting_lease(const struct core *c, uint16_t group)
+{
+	return c->cfg.groups[group].needs_fencing ? find_nodes_not_stopped(c, false) : 0;
 }
 
 bool down_all_confirmed(const struct core *c, node_mask nodes)
@@ -339,6 +366,14 @@ bool down_all_confirmed(const struct core *c, node_mask nodes)
 			return false;
 	}
 	return true;
+}
+
+bool down_allows_removal(const struct core *c, node_mask nodes)
+{
+	for (uint16_t g = 0; nodes && g < c->cfg.n_groups; g++)
+		if (down_nodes_outlasting_lease(c, g) & nodes)
+			return false;
+	return down_all_confirmed(c, nodes);
 }
 
 bool down_all_confirmed_stopped(const struct core *c, node_mask nodes)

@@ -78,7 +78,10 @@ static bool removed_node_may_run_groups(const struct daemon_context *ctx, node_m
 
 	node_mask_for_each (n, removed) {
 		core_get_peer_info(ctx->core, (uint8_t)n, clock_boottime(), &info);
-		if (info.state != PEER_LEFT && info.down_confirmation == DOWN_UNCONFIRMED)
+		if (info.state == PEER_LEFT || down_implies_stopped(info.down_confirmation))
+			continue;
+		if (info.down_confirmation == DOWN_UNCONFIRMED ||
+		    config_has_group_needing_fencing(ctx->config))
 			return true;
 	}
 	return false;
@@ -169,8 +172,8 @@ const char *config_restart_find_blocker(const struct daemon_context *ctx,
 	/* Ties are broken during a change of the margin, so the votes must stay the same (J11). */
 	if (r && config->takeover == ctx->config->takeover &&
 	    config_changes_takeover(ctx->config, config))
-		return "the wait for watchdogs cannot change online together with the nodes, their "
-		       "votes or the tie-breaker. Apply the changes separately";
+		return "the wait for watchdogs or for fencing cannot change online together with "
+		       "the nodes, their votes or the tie-breaker. Apply the changes separately";
 	if (r == -EBUSY)
 		return "the nodes that are up now would not have a majority of the votes";
 	if (r == -EADDRINUSE)

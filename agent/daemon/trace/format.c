@@ -154,7 +154,10 @@ static void serialize_group_config(struct codec *c, struct core_group_config *g)
 	if (delayed)
 		codec_u64(c, &g->failback_delay_us);
 	codec_u8(c, &g->standby_of);
-	codec_bool(c, &g->needs_watchdog);
+	struct codec_bits needs = codec_bits_begin(c);
+	codec_bit(c, &needs, &g->needs_watchdog);
+	codec_bit(c, &needs, &g->needs_fencing);
+	codec_bits_end(c, &needs);
 	codec_u8(c, &g->failover_limit);
 	codec_u64(c, &g->failover_window_us);
 	codec_u8(c, &g->n_nodes);
