@@ -79,6 +79,10 @@ enum core_event_type {
 	/* The cluster keys have changed, so the witnesses' snapshots need a new seal (WT9). */
 	CORE_EVENT_KEYS_CHANGED,
 	CORE_EVENT_HARDWARE, /* The verdict about this node's hardware has changed (P20). */
+	/* Names the heartbeat links that share an interface with a group's floating IPs (A28). */
+	CORE_EVENT_CLIENT_LINKS,
+	/* Running resources keep this node from applying the agreed configuration (C2b). */
+	CORE_EVENT_CONFIG_BLOCKED,
 	CORE_EVENT_TYPE_COUNT_
 };
 
@@ -327,6 +331,10 @@ struct core_event {
 			uint64_t unreachable_us;
 			const char *text; /* a description, or NULL */
 		} prereq;
+		struct {
+			uint16_t group;
+			uint8_t links; /* bit k: link k */
+		} client_links;
 		struct {
 			uint16_t group;
 			uint8_t access;	    /* enum storage_access */
@@ -1013,6 +1021,7 @@ struct core_group_info {
 	uint8_t unmet_prereq[NODES_MAX]; /* enum unmet_prereq, for the members and this node */
 	uint8_t local_unmet_prereq;	 /* enum unmet_prereq, as of the last CORE_EVENT_PREREQ */
 	bool unfiltered;		 /* as of the last CORE_EVENT_PREREQ */
+	uint8_t client_links;		 /* as of the last CORE_EVENT_CLIENT_LINKS */
 	uint8_t storage_access; /* enum storage_access, as of the last CORE_EVENT_STORAGE */
 };
 const char *unmet_prereq_to_string(enum unmet_prereq obstacle);

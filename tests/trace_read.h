@@ -182,6 +182,8 @@ static inline bool is_event_valid(const struct hb_limits *limits, const struct c
 		       e->fence_check.check < FENCE_CHECK_COUNT_;
 	case CORE_EVENT_PREREQ:
 		return e->prereq.group < limits->n_groups && e->prereq.prereq < PREREQ_COUNT_;
+	case CORE_EVENT_CLIENT_LINKS:
+		return e->client_links.group < limits->n_groups;
 	case CORE_EVENT_STORAGE:
 		return e->storage.group < limits->n_groups &&
 		       e->storage.access < STORAGE_ACCESS_COUNT_;

@@ -10,8 +10,9 @@
  * The files are layered across subsystems. Each calls only files that precede it in this list:
  *
  *   emit.c, quorum/arbiter.c, quorum/qdisk_lock.c, quorum/votes.c, membership/clique.c,
- *   node_query.c, membership/connectivity.c, records.c, membership/member_change.c,
- *   replica/replica_set.c, membership/timeout_ratio.c, site/site_lease.c, site/site_peer_lease.c,
+ *   node_query.c, membership/client_link.c, membership/connectivity.c, records.c,
+ *   membership/member_change.c, replica/replica_set.c, membership/timeout_ratio.c,
+ *   site/site_lease.c, site/site_peer_lease.c,
  *   site/site_role.c, restore.c, quorum/down_record.c, quorum/down_confirm.c, quorum/even_split.c,
  *   placement/eligibility.c, placement/colocation.c, placement/ordering.c,
  *   placement/config_pause.c, placement/select_node.c, placement/retry.c, quorum/arbiter_probe.c,

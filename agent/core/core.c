@@ -302,6 +302,9 @@ static bool dispatch_resource_event(struct core *c, const struct core_event *eve
 	case CORE_EVENT_PREREQ:
 		group_on_prereq_change(c, event);
 		break;
+	case CORE_EVENT_CLIENT_LINKS:
+		client_link_on_report(c, event);
+		break;
 	case CORE_EVENT_STORAGE:
 		storage_loss_on_report(c, event);
 		break;

@@ -16,6 +16,13 @@ node_mask clique_find_best(const struct core *c, const struct clique_input *in, 
 /* Whether all nodes in `set` can reach each other. */
 bool clique_is_fully_connected(const struct clique_input *in, node_mask set);
 
+/* ---- agent/core/membership/client_link.c: a dead port on the clients' network (A28) ---- */
+void client_link_on_report(struct core *c, const struct core_event *event);
+/* Updates `cut_links`, and `recovering_links`, in which a link stays for `recovery_us` longer. */
+void client_link_update(struct core *c, uint64_t recovery_us);
+/* Returns for how long the first of `links`, which must not be 0, has been silent. */
+uint64_t client_link_silence_us(const struct core *c, uint8_t links);
+
 /* ---- agent/core/membership/connectivity.c: what each node reports about its network (A22 to A24,
  * L20, L21) ---- */
 struct connectivity connectivity_get_report(const struct core *c, unsigned int node);
@@ -40,6 +47,8 @@ uint64_t connectivity_excess_rtt_us(const struct core *c, unsigned int node,
 /* Updates the round-trip time to `node`. Call this for each new heartbeat header from that node. */
 void connectivity_measure_round_trip(struct core *c, uint8_t node);
 void connectivity_on_ping_reply(struct core *c, const struct core_event *event);
+/* Whether the arbiter has fallen silent, although the last report of one of `peers` was good. */
+bool connectivity_lost_arbiter_with(const struct core *c, node_mask peers);
 void connectivity_update_report(struct core *c);
 
 /* ---- agent/core/membership/member_change.c: changing nodes or votes while the cluster runs (J1 to

@@ -400,6 +400,7 @@ void core_get_group_info(const struct core *c, uint16_t group, ha_time now,
 		.address_holder = "",
 		.local_unmet_prereq = c->groups.entries[group].unmet_prereq,
 		.unfiltered = c->groups.entries[group].unfiltered,
+		.client_links = c->groups.entries[group].client_links,
 		.storage_access = c->groups.entries[group].storage.access,
 	};
 	if (is_coordinator(c) && record->target_state == TARGET_ONLINE && holder == NODE_NONE)

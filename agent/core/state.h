@@ -415,8 +415,9 @@ struct group {
 	uint8_t tried_attempt;	/* the start attempt for which a failed stop was last retried */
 	uint8_t unmet_prereq;	/* enum unmet_prereq, on this node */
 	bool last_start_failed; /* as of the last CORE_EVENT_PREREQ (G16b) */
-	/* This node cannot reach the arbiter, so the group reports PREREQ_NO_LINK (A24). */
+	/* This node is cut off from the clients, so the group reports PREREQ_NO_LINK (A24). */
 	bool cut_off;
+	uint8_t client_links; /* as of the last CORE_EVENT_CLIENT_LINKS (A28) */
 	/* the last request seen in the group's desired-state record */
 	struct request_id last_request;
 	uint8_t cause; /* why `run` last changed, as an enum placement_cause */
@@ -753,6 +754,13 @@ struct round_trip {
 	ha_time slow_since[LEASE_PHASE_COUNT_];
 };
 
+/* A heartbeat link on the network of a group's clients (A28). */
+struct client_link {
+	/* since when this node has reached no node on the link while others do, or ZERO */
+	ha_time behind_since;
+	ha_time silent_at; /* when this node last reached no node on the link */
+};
+
 /* The state of agent/core/membership/connectivity.c. */
 struct connectivity_state {
 	struct connectivity local;
@@ -769,6 +777,10 @@ struct connectivity_state {
 	ha_time behind_since;
 	ha_time starved_at; /* when lease grants last arrived too late (L21) */
 	struct round_trip round_trips[NODES_MAX];
+	struct client_link client_links[LINKS_MAX];
+	/* Masks of links: those on which this node is cut off, and those that are not stable yet. */
+	uint8_t cut_links, recovering_links;
+	uint8_t used_links; /* the union of the groups' `client_links` */
 };
 
 struct clique_input {

@@ -673,8 +673,10 @@ static void deliver_heartbeat(struct world *w, unsigned int k)
 
 	w->queue[k] = w->queue[--w->n_queue];
 	e.heartbeat.heartbeat = &d->vector;
-	if (w->core[d->to] && !w->dead[d->to] && !w->frozen[d->to])
-		step(w, d->to, &e);
+	e.heartbeat.link = w->dead_port[d->to] || w->dead_port[d->vector.header.node];
+	for (; e.heartbeat.link <= w->second_link; e.heartbeat.link++)
+		if (w->core[d->to] && !w->dead[d->to] && !w->frozen[d->to])
+			step(w, d->to, &e);
 	pool_release(&datagrams, d);
 }
 

@@ -124,6 +124,8 @@ struct world {
 	uint64_t line_us;	   /* Additional latency of the shared link. */
 	uint64_t queue_us[N_MAX];  /* Additional delay of the heartbeats that a node sends. */
 	uint8_t ping_loss[N_MAX];  /* Percentage of the node's arbiter pings that are lost. */
+	bool second_link;	   /* Heartbeats also arrive on link 1. */
+	bool dead_port[N_MAX];	   /* The node's port on link 0 forwards nothing. */
 	size_t most_actions;	   /* Largest number of actions from a single step. */
 	bool disk_slow[N_MAX];	   /* A write stays pending until finish_write(). */
 	uint64_t unwritten[N_MAX]; /* Generation of the pending write; 0 if none. */

@@ -343,6 +343,8 @@ static const struct core_event samples[] = {
 	{.type = CORE_EVENT_SNAPSHOT, .snapshot = {1, {5, 6, 0}, &written_snapshot}},
 	{.type = CORE_EVENT_SNAPSHOT, .snapshot = {1, {7, 8, 1}, NULL}},
 	{.type = CORE_EVENT_KEYS_CHANGED},
+	{.type = CORE_EVENT_CLIENT_LINKS, .client_links = {.links = 5}},
+	{.type = CORE_EVENT_CONFIG_BLOCKED},
 	{.type = CORE_EVENT_DISK,
 	 .disk = {.round = 10, .slots = disk_heartbeats, .poison_pill = {11, 1}}},
 	{.type = CORE_EVENT_DISK, .disk = {.round = 12, .result = -EIO, .text = "gone"}},

@@ -147,14 +147,41 @@ static bool is_cut_off_from_arbiter(struct core *c)
 	return other_reaches_arbiter(c, ha_time_add(s->behind_since, arbiter_timeout_us(c)));
 }
 
+bool connectivity_lost_arbiter_with(const struct core *c, node_mask peers)
+{
+	unsigned int n;
+
+	/* Two regular pings, because the peers may time out before the arbiter does (A22). */
+	if (!c->cfg.pings_arbiter ||
+	    time_since_without_stalls(c, c->arbiter.last_ping_at) < arbiter_timeout_us(c) / 3)
+		return false;
+	node_mask_for_each (n, peers)
+		if (c->cfg.nodes[n].hosts &&
+		    connectivity_get_report(c, n).arbiter == ARBITER_REACH_GOOD)
+			return true;
+	return false;
+}
+
+/* ---- groups whose clients cannot reach this node (A24) ---- */
+
+/* Returns for how long the clients of a group that is online here have not reached it. */
+static uint64_t unreached_time_us(const struct core *c, const struct group *g, uint8_t links)
+{
+	uint64_t us = links ? client_link_silence_us(c, links)
+			    : ha_time_since(c->now, c->arbiter.last_ping_at);
+	uint64_t online_us = ha_time_since(c->now, ha_time_max(c->node.started_at, g->since));
+
+	return us < online_us ? us : online_us;
+}
+
 static void set_group_cut_off(struct core *c, uint16_t group, bool cut_off)
 {
+	const struct connectivity_state *s = &c->connectivity;
 	struct group *g = &c->groups.entries[group];
-	ha_time since =
-		ha_time_max(ha_time_max(c->arbiter.last_ping_at, c->node.started_at), g->since);
+	uint8_t links = g->client_links & s->recovering_links;
 	bool serves = cut_off && g->state == GROUP_ONLINE;
 	/* The report also ends when no other node reaches the arbiter, which repairs nothing. */
-	bool is_unknown = !cut_off && c->connectivity.local.arbiter == ARBITER_REACH_LOST;
+	bool is_unknown = !cut_off && s->local.arbiter == ARBITER_REACH_LOST;
 	const char *text = NULL;
 
 	if (g->cut_off == cut_off)
@@ -163,34 +190,43 @@ static void set_group_cut_off(struct core *c, uint16_t group, bool cut_off)
 	core_set_pending(c, TODO_PLACE | TODO_GROUPS | TODO_AGAIN);
 	if (g->unmet_prereq >= PREREQ_NO_LINK) /* the daemon has logged a more precise reason */
 		return;
-	if (cut_off)
+	if (cut_off && links)
+		text = "other nodes reach each other on the clients' network, but not this node";
+	else if (cut_off)
 		text = "the arbiter is reachable from another node, but not from this node";
 	else if (is_unknown)
 		text = "this is only assumed, because no node reaches the arbiter now";
 	core_set_event_text(
 		core_log_group(c, cut_off ? EVENT_PREREQUISITE_UNMET : EVENT_PREREQUISITE_MET,
 			       group, c->self, PREREQ_NO_LINK,
-			       serves ? ha_time_since(c->now, since) : 0, is_unknown),
+			       serves ? unreached_time_us(c, g, links) : 0, is_unknown),
 		text);
 }
 
 /*
  * Reports a missing network link for the groups on this node while the node is cut off from the
- * arbiter, so that the groups move elsewhere (A24, G16). When the arbiter answers again, the report
- * is withdrawn at once for groups that still run here. For other groups, it is withdrawn once the
- * connection is stable.
+ * arbiter or on their clients' network, so that the groups move elsewhere (A24, G16). When the
+ * fault ends, the report is withdrawn at once for groups that still run here. For other groups, it
+ * is withdrawn once the connection is stable.
  */
 static void update_cut_off_groups(struct core *c)
 {
 	struct connectivity_state *s = &c->connectivity;
-	bool cut_off = is_cut_off_from_arbiter(c), was = s->recovering;
+	bool cut_off = is_cut_off_from_arbiter(c), was = s->recovering || s->recovering_links;
 
-	s->recovering = cut_off || (was && s->local.arbiter > ARBITER_REACH_GOOD);
-	for (uint16_t g = 0; (was || s->recovering) && g < c->cfg.n_groups; g++) {
-		const struct core_group_config *config = &c->cfg.groups[g];
+	s->recovering = cut_off || (s->recovering && s->local.arbiter > ARBITER_REACH_GOOD);
+	client_link_update(c, recovery_period_us(local_hb(c)->timeout_us));
+	if (!was && !s->recovering && !s->recovering_links)
+		return;
+	for (uint16_t i = 0; i < c->cfg.n_groups; i++) {
+		const struct core_group_config *config = &c->cfg.groups[i];
+		const struct group *g = &c->groups.entries[i];
 
-		if (memchr(config->nodes, c->self, config->n_nodes) || c->groups.entries[g].cut_off)
-			set_group_cut_off(c, g, c->groups.entries[g].run ? cut_off : s->recovering);
+		if (memchr(config->nodes, c->self, config->n_nodes) || g->cut_off)
+			set_group_cut_off(c, i,
+					  g->run ? cut_off || g->client_links & s->cut_links
+						 : s->recovering ||
+							   g->client_links & s->recovering_links);
 	}
 }
 

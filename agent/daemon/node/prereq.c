@@ -47,8 +47,9 @@ struct finding {
 	 * change of the reason.
 	 */
 	uint32_t wait_checksum;
-	bool recovering; /* `text` is about a floating IP that only waits for its hold time */
-	bool unfiltered; /* The group must not be parked, whatever `obstacle` is (L30). */
+	bool recovering;      /* `text` is about a floating IP that only waits for its hold time */
+	bool unfiltered;      /* The group must not be parked, whatever `obstacle` is (L30). */
+	uint8_t client_links; /* the heartbeat links on the interfaces of its floating IPs (A28) */
 };
 
 static void record_finding(struct finding *finding, enum unmet_prereq obstacle, const char *text)
@@ -233,6 +234,20 @@ static bool escapes_parking(const struct prereqs *prereqs, const struct net_fip_
 	       (link && !datapath_enforces_interface(prereqs->bpf, link, errmsg));
 }
 
+static uint8_t find_links_on_interface(const struct prereqs *prereqs, int interface)
+{
+	const struct config *config = prereqs->ctx->config;
+	uint8_t links = 0;
+
+	for (uint8_t k = 0; config->n_links > 1 && k < config->n_links; k++) {
+		const struct sockaddr_storage *own = &config->nodes[prereqs->ctx->self].link[k];
+
+		if (own->ss_family && net_interface_by_address(prereqs->net, own) == interface)
+			links |= (uint8_t)(1U << k);
+	}
+	return links;
+}
+
 /*
  * Checks the prerequisites of floating IP `i` and adds the result to `finding`. `here` is true if
  * the resource's group runs on this node, or is about to.
@@ -287,6 +302,9 @@ static void check_fip_prereqs(struct prereqs *prereqs, uint16_t i, bool here, ha
 					fault >= 0 && fip_has_link(prereqs, r->fip, &place), fault,
 					now);
 	record_outage_duration(&prereqs->reach[i], here, now, finding);
+	/* A lost carrier has the grace period that link_timeout gives it. */
+	if (error >= 0 && !r->fip->routed && r->fip->link_timeout_us && !prereqs->reach[i].lost)
+		finding->client_links |= find_links_on_interface(prereqs, place.link);
 	if (is_fip_unreachable(prereqs, i, here, now)) {
 		describe_link_loss(&prereqs->reach[i], r, &place, text);
 		record_unreachable(prereqs, i, text, finding);
@@ -486,6 +504,11 @@ static void check_group_prereqs(struct prereqs *prereqs, uint16_t g, ha_time now
 			finding.wait_checksum = crc32c(0, finding.text, strlen(finding.text));
 		}
 	}
+	if (finding.client_links != info.client_links)
+		prereqs->ctx->post_event(
+			prereqs->ctx,
+			&(struct core_event){.type = CORE_EVENT_CLIENT_LINKS,
+					     .client_links = {g, finding.client_links}});
 	if (listed)
 		check_watchdog_prereq(prereqs, g, info.current == prereqs->ctx->self, &finding);
 	bool start_failed = listed && failed_start_describe(&prereqs->failed_starts, g, text);

@@ -576,6 +576,8 @@ static const struct {
 	TRACED_FIELD(PREREQ, prereq.group), TRACED_FIELD(PREREQ, prereq.prereq),
 	TRACED_FIELD(PREREQ, prereq.last_start_failed), TRACED_FIELD(PREREQ, prereq.unfiltered),
 	TRACED_FIELD(PREREQ, prereq.unreachable_us), TRACED_FIELD(PREREQ, prereq.text),
+	TRACED_FIELD(CLIENT_LINKS, client_links.group),
+	TRACED_FIELD(CLIENT_LINKS, client_links.links),
 	TRACED_FIELD(STORAGE, storage.group), TRACED_FIELD(STORAGE, storage.access),
 	TRACED_FIELD(STORAGE, storage.silent_us),
 	TRACED_FIELD(RESERVATION, reservation.resource),
