@@ -351,6 +351,10 @@ static void dispatch_core_event(struct core *c, const struct core_event *event)
 	case CORE_EVENT_CONFIG_READY:
 		cluster_on_config_staged(c, event);
 		break;
+	case CORE_EVENT_CONFIG_BLOCKED:
+		c->reconfig.blocked = true;
+		core_set_pending(c, TODO_GROUPS);
+		break;
 	case CORE_EVENT_PROBE_REPLY:
 		responder_on_probe_reply(c, event);
 		break;

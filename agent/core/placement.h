@@ -141,6 +141,8 @@ bool ordering_colocation_violated(const struct core *c, uint16_t group);
 bool config_pause_may_begin(const struct core *c);
 /* Whether this node has yet to apply an agreed configuration that changes the group (C4b). */
 bool config_pause_is_outdated(const struct core *c, uint16_t group);
+/* Whether this node must stop the group to apply a change for which no client paused it (C2b). */
+bool config_pause_stops_group_here(const struct core *c, uint16_t group);
 /* Whether a change of the group is being committed or applied on this node (C4b). */
 bool config_pause_holds_maintenance(const struct core *c, uint16_t group);
 /*

@@ -325,7 +325,8 @@ void cluster_on_config_staged(struct core *c, const struct core_event *event)
 	memcpy(c->reconfig.affected_groups, event->config_ready.affected_groups,
 	       sizeof c->reconfig.affected_groups);
 	c->reconfig.reported_generation = 0;
-	core_set_pending(c, TODO_SEND);
+	core_set_pending(c, c->reconfig.blocked ? TODO_SEND | TODO_GROUPS : TODO_SEND);
+	c->reconfig.blocked = false;
 }
 
 /* ---- nodes ---- */
@@ -620,7 +621,7 @@ static uint8_t check_standby_is_safe(const struct core *c, uint8_t node)
 			return REPLY_STALE_REPLICA;
 		if (placement_select_among(c, g, others) == NODE_NONE)
 			return REPLY_NO_TARGET;
-		if (fence_has_unfenceable_node(c))
+		if (fence_has_unfenceable_node(c, down_nodes_to_fence_for_group(c, g)))
 			return REPLY_NOT_CONFIRMED_DOWN;
 	}
 	return REPLY_NONE;

@@ -778,7 +778,7 @@ struct connectivity_state {
 	ha_time starved_at; /* when lease grants last arrived too late (L21) */
 	struct round_trip round_trips[NODES_MAX];
 	struct client_link client_links[LINKS_MAX];
-	/* Masks of links: those on which this node is cut off, and those that are not stable yet. */
+	/* Masks of links: those on which this node is cut off, and those not yet stable. */
 	uint8_t cut_links, recovering_links;
 	uint8_t used_links; /* the union of the groups' `client_links` */
 };
@@ -1086,6 +1086,7 @@ struct core_reconfig_state {
 	node_mask removes;
 	/* Bit g: the prepared configuration changes or removes a resource of group g (C4). */
 	uint64_t affected_groups[GROUPS_MAX / 64];
+	bool blocked; /* CORE_EVENT_CONFIG_BLOCKED has arrived for the prepared configuration. */
 	/* When this node learned that the newest configuration had been agreed. */
 	ha_time agreed_at;
 	/* The last change only removed nodes; all other votes are unchanged (J4). */

@@ -44,10 +44,12 @@ static void free_prepared_reload(struct prepared_reload *prepared)
 static int check_changed_are_stopped(struct agent *agent, const struct config *config,
 				     char errmsg[CONFIG_TXN_ERROR_SIZE])
 {
-	const struct daemon_context *ctx = &agent->ctx;
+	struct daemon_context *ctx = &agent->ctx;
 
-	if (!config_txn_node_can_apply(ctx, config, ctx->self, LEAVE_AS_AGREED, errmsg))
+	if (!config_txn_node_can_apply(ctx, config, ctx->self, LEAVE_AS_AGREED, errmsg)) {
+		ctx->post_event(ctx, &(struct core_event){.type = CORE_EVENT_CONFIG_BLOCKED});
 		return -EBUSY;
+	}
 	for (uint16_t i = 0; i < ctx->config->n_resources; i++) {
 		if (core_get_resource_state(ctx->core, i, ctx->self) != RESOURCE_STOPPING ||
 		    config_classify_change(ctx->config, config, i) == CONFIG_RESOURCE_UNCHANGED)

@@ -93,3 +93,17 @@ story a node that has missed a change gets no group until it has caught up (C2)
 	n1 proposes 0xbeef -> ACCEPTED; n1 takes the change; n2 takes the change
 	configure config_hash=old; boot n0; during 20s g0 on n1
 	n0 takes the change; within 20s g0 on n0
+
+story a group that blocks an agreed configuration restarts with it (C2b)
+	g0 was moved to n1; all have 0xbeef ready with affected_groups[0]=1; wait 100ms
+	the change is agreed on; during 1s g0 on n1
+	n1 gets CONFIG_BLOCKED; within 100ms g0 nowhere; last GROUP_STOPPING has arg[0] CAUSE_CONFIG_CHANGE
+	during 1s g0 nowhere; for n in all: $n takes the change
+	within 1s g0 on n1
+
+story a blocked configuration stops no group that it leaves alone, or that is in maintenance mode
+	g0 was moved to n1; all prepare the change; the change is agreed on
+	n1 gets CONFIG_BLOCKED; during 1s g0 on n1
+	g0 was moved to n1; n0 requests CLUSTER_SUSPEND -> ACCEPTED
+	all have 0xbeef ready with affected_groups[0]=1; wait 100ms; the change is agreed on
+	n1 gets CONFIG_BLOCKED; during 1s g0 on n1

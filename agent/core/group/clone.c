@@ -47,6 +47,8 @@ static bool is_group_paused(const struct core *c, uint16_t group)
 {
 	const struct group_desired *record = &c->desired.groups[group];
 
+	if (config_pause_stops_group_here(c, group))
+		return true;
 	return record->paused && (record->owner != NODE_NONE || local_hb(c)->pending_hash ||
 				  config_pause_is_active(c, group));
 }

@@ -64,7 +64,8 @@ static bool may_start_group(const struct core *c, uint16_t group)
 	       record->target_state == TARGET_ONLINE && c->lease.valid &&
 	       local_hb(c)->mode == NODE_MODE_ONLINE && c->cfg.nodes[c->self].hosts &&
 	       c->groups.entries[group].failed_attempt != record->attempt &&
-	       address_probe_allows_start(c, group) && site_group_may_start(c, group);
+	       address_probe_allows_start(c, group) && site_group_may_start(c, group) &&
+	       !config_pause_stops_group_here(c, group);
 }
 
 /*
@@ -81,7 +82,7 @@ static bool may_keep_group(const struct core *c, uint16_t group)
 
 	return c->lease.valid && local_hb(c)->installed.epoch && ours &&
 	       !(c->lease.by_even_split && local_hb(c)->mode == NODE_MODE_STOPPING) &&
-	       site_group_may_run(c, group) &&
+	       site_group_may_run(c, group) && !config_pause_stops_group_here(c, group) &&
 	       c->groups.entries[group].failed_attempt != record->attempt;
 }
 
@@ -146,6 +147,8 @@ static uint8_t reason_for_group_stop(const struct core *c, uint16_t group)
 	const struct group *g = &c->groups.entries[group];
 	const struct group_desired *record = &c->desired.groups[group];
 
+	if (record->owner == c->self && config_pause_stops_group_here(c, group))
+		return CAUSE_CONFIG_CHANGE;
 	if (record->owner != c->self || g->failed_attempt != record->attempt)
 		return record->cause;
 	return g->storage.gave_up ? (uint8_t)CAUSE_LINK : g->failed_cause;

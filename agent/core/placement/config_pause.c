@@ -63,6 +63,12 @@ bool config_pause_is_outdated(const struct core *c, uint16_t group)
 	       !cluster_is_config_replaced(c);
 }
 
+bool config_pause_stops_group_here(const struct core *c, uint16_t group)
+{
+	return c->reconfig.blocked && config_pause_is_outdated(c, group) &&
+	       !group_in_maintenance_mode(c, group);
+}
+
 bool config_pause_holds_maintenance(const struct core *c, uint16_t group)
 {
 	return is_affected_by_staged_config(c, group) && local_hb(c)->pending_hash;
