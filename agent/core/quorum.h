@@ -284,6 +284,8 @@ bool voters_may_reduce_to(const struct core *c, node_mask staying);
 void voters_update_record(struct core *c);
 /* Whether this leaving node must stay until the other members no longer need its vote (V13). */
 bool voters_delay_leave(const struct core *c);
+/* The same for a node without a lease, whose vote the others need for their next view (V13). */
+bool voters_await_next_view(const struct core *c);
 
 /* ---- agent/core/quorum/forced_quorum.c: quorum for the last node ---- */
 /* Whether the unreachable nodes may have written records that no reachable node knows (V17). */

@@ -258,7 +258,8 @@ static bool could_start_alone(const struct world *w, const struct node *n)
 
 void sim_voters_replace_owner(struct world *w)
 {
-	if (!w->s->config.manual_mode || w->faults_over || w->now < w->next_replacement)
+	if (!w->s->config.manual_mode || w->s->unattended || w->faults_over ||
+	    w->now < w->next_replacement)
 		return;
 	for (uint8_t i = 0; i < 2; i++) {
 		const struct node *n = &w->node[i], *peer = &w->node[1 - i];

@@ -21,6 +21,21 @@ story with the witness dead, the standby reboots without disturbing the owner (c
 	boot n1; during 1s g0 on n0; event VOTERS_RESTORED once; n1 knows the voters 0
 	no event LEASE_EXPIRED; starts = before
 
+story a leaving node that loses its lease waits for the next view
+	for delay in 0ms 50ms 100ms
+		the witness is dead; n1 leaves; wait $delay; cut n0 n1; wait 60ms; event LEASE_EXPIRED
+		restore all; within 1s n1.mode = NODE_MODE_STOPPED; wait 10ms; power off n1
+		within 1s g0 on n0; n0 knows the voters {n0}
+
+story so does a node that is told to leave between two views
+	the witness is dead; cut n0 n1; wait 60ms; restore all; wait 15ms; not n1 is leased
+	n1 shuts down; within 1s g0 on n0
+
+story that wait has the same deadline, and a node that has been alone does not wait
+	the witness is dead; n1 leaves; wait 10ms; power off n0
+	within (config.request_timeout_us+50ms) n1.mode = NODE_MODE_STOPPED
+	the witness is dead; power off n0; wait 100ms; n1 leaves; within 10ms n1.mode = NODE_MODE_STOPPED
+
 story with the witness dead, the owner leaves and the standby continues alone
 	the witness is dead; n0 requests NODE_STOP for n0 -> ACCEPTED; power off n0
 	during 1s g0 on n1; n1 knows the voters {n1}

@@ -192,7 +192,7 @@ static ha_time voter_wait_deadline(const struct core *c)
 /* Returns whether this node must stay until it has given up its vote (V13). */
 static bool waits_for_voters(struct core *c)
 {
-	if (!c->lease.valid || !voters_delay_leave(c))
+	if (!(c->lease.valid ? voters_delay_leave(c) : voters_await_next_view(c)))
 		return false;
 	if (!c->node.awaits_voters_since.us)
 		c->node.awaits_voters_since = c->now;

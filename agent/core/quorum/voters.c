@@ -34,6 +34,22 @@ static bool can_keep_a_group_running(const struct core *c, node_mask nodes)
 	return false;
 }
 
+/* Like can_keep_a_group_running(), for a node that has no view and so no candidates. */
+static bool has_group_to_run(const struct core *c, node_mask nodes)
+{
+	unsigned int n;
+
+	node_mask_for_each (n, nodes) {
+		if (c->witness.label.groups[n])
+			return true;
+		for (uint16_t g = 0; g < c->cfg.n_groups; g++)
+			if (c->desired.groups[g].target_state == TARGET_ONLINE &&
+			    placement_group_lists_node(c, g, n))
+				return true;
+	}
+	return false;
+}
+
 bool voters_may_reduce_to(const struct core *c, node_mask staying)
 {
 	return (staying & votes_voting_nodes(c)) && !votes_has_tie_breaker(c) &&
@@ -282,4 +298,24 @@ bool voters_delay_leave(const struct core *c)
 	/* The other members may not have received the last step yet. */
 	return cluster_has_reduced_voters(&c->desired.cluster) &&
 	       records_durability(c) == DURABLE_NOT_YET;
+}
+
+bool voters_await_next_view(const struct core *c)
+{
+	node_mask staying = 0, reachable = 0;
+	unsigned int n;
+
+	node_mask_for_each (n, votes_all_nodes(c) & ~node_bit(c->self)) {
+		const struct peer *p = &c->peers[n];
+
+		/* The delay that has ended the view may also have made a peer unreachable. */
+		if (!p->verified || p->mismatch || node_is_leaving(c, n) ||
+		    (!p->reachable && (!c->node.awaits_voters_since.us ||
+				       p->silence_us >= c->cfg.request_timeout_us)))
+			continue;
+		staying |= node_bit(n);
+		reachable |= p->reachable ? node_bit(n) : 0;
+	}
+	return !votes_has_tie_breaker(c) && !votes_is_majority(c, reachable) &&
+	       votes_is_majority(c, staying | node_bit(c->self)) && has_group_to_run(c, staying);
 }
