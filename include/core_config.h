@@ -98,7 +98,7 @@ struct core_group_config {
 	uint8_t standby_of;
 	/* Every node in `nodes` has a watchdog, without which it may not run the group (W1, W3). */
 	bool needs_watchdog;
-	/* An expired lease does not prove that this group has stopped, so a takeover fences (Q8). */
+	/* An expired lease does not prove that the group has stopped, so a takeover fences (Q8). */
 	bool needs_fencing;
 	/*
 	 * For a group that cannot stop because of a disk (U15c, G100a). `lease_suffices`: the group
@@ -300,6 +300,15 @@ struct core_timing {
 	/* A group's failures expire after it has been online for this long; 0: never. */
 	uint64_t failure_expiry_us;
 };
+
+/*
+ * Returns how long a leaving node waits to give up its vote (V13). The absent nodes must be
+ * confirmed down first, which takes up to the lease margin (V12).
+ */
+static inline uint64_t core_voter_wait_us(const struct core_timing *timing)
+{
+	return timing->request_timeout_us + timing->lease_margin_us;
+}
 
 /*
  * An arbiter that is not used as a tie-breaker counts as lost only after it has not answered pings

@@ -9,6 +9,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <malloc.h>
 #include <signal.h>
 #include <sys/epoll.h>
@@ -28,7 +29,7 @@
 
 #define HOUSEKEEPING_US USEC_PER_SEC
 #define OFFER_IDLE_US	(3 * USEC_PER_SEC)
-#define STOP_WAIT_US	(5 * USEC_PER_SEC)
+#define STOP_SLACK_US	USEC_PER_SEC
 
 /* ---- events ---- */
 
@@ -107,6 +108,23 @@ static void collect_finished_writes(struct witness_service *service)
 	}
 }
 
+/*
+ * Returns how long the slowest cluster may need the vote of this witness: until its voters have
+ * changed (V13), and its nodes have acknowledged the departure (S3).
+ */
+static uint64_t compute_stop_wait_us(const struct witness_service *service)
+{
+	uint64_t longest_us = 0;
+
+	for (unsigned int i = 0; i < service->n_clusters; i++) {
+		const struct core_timing *t = &service->clusters[i]->ticket.settings.timing;
+		uint64_t us = core_voter_wait_us(t) + 2 * t->timeout_us;
+
+		longest_us = us > longest_us ? us : longest_us;
+	}
+	return longest_us + STOP_SLACK_US;
+}
+
 static void begin_stop(struct witness_service *service)
 {
 	struct signalfd_siginfo info;
@@ -114,9 +132,12 @@ static void begin_stop(struct witness_service *service)
 	if (read(service->signal_fd, &info, sizeof info) != sizeof info || service->is_stopping)
 		return;
 	log_notice("stopping");
-	notify_service_manager(service->notify, "STOPPING=1");
+	uint64_t wait_us = compute_stop_wait_us(service);
+
+	notify_service_manager(service->notify, "STOPPING=1\nEXTEND_TIMEOUT_USEC=%" PRIu64,
+			       wait_us + HOUSEKEEPING_US + STOP_SLACK_US);
 	service->is_stopping = true;
-	service->stop_at = ha_time_add(service->now, STOP_WAIT_US);
+	service->stop_at = ha_time_add(service->now, wait_us);
 	for (unsigned int i = 0; i < service->n_clusters; i++)
 		witness_cluster_step(service->clusters[i],
 				     &(struct core_event){.type = CORE_EVENT_LEAVE});

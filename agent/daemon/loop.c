@@ -769,7 +769,7 @@ static void run_housekeeping(struct agent *agent, ha_time now)
 static uint64_t compute_shutdown_time_us(const struct agent *agent, ha_time now, bool for_others)
 {
 	const struct config *config = agent->ctx.config;
-	uint64_t voters_us = config->timing.request_timeout_us + config->timing.lease_margin_us;
+	uint64_t voters_us = core_voter_wait_us((const struct core_timing *)&config->timing);
 	struct shutdown_group groups[GROUPS_MAX] = {{false, false}};
 
 	for (uint16_t g = 0; g < config->n_groups; g++) {

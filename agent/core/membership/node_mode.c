@@ -182,11 +182,10 @@ static bool may_enter_stopped_mode(const struct core *c)
 	       !(c->lease.valid && peers_need_local_vote(c));
 }
 
-/* The absent nodes must be confirmed down first, which takes up to the lease margin (V12). */
 static ha_time voter_wait_deadline(const struct core *c)
 {
 	return ha_time_add(c->node.awaits_voters_since,
-			   c->cfg.request_timeout_us + c->cfg.lease_margin_us);
+			   core_voter_wait_us((const struct core_timing *)&c->cfg));
 }
 
 /* Returns whether this node must stay until it has given up its vote (V13). */
