@@ -209,5 +209,6 @@ bool wire_needs_site_format(const struct heartbeat_header *header);
 /* These decode the body of a datagram, and return false if it is invalid. */
 bool wire_decode_chunk(const uint8_t *body, size_t n, struct hb_chunk *ret);
 bool wire_decode_fetch(const uint8_t *body, size_t n);
+bool wire_decode_config_query(const uint8_t *body, size_t n, struct hb_config_query *ret);
 
 #endif

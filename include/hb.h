@@ -65,6 +65,10 @@ enum hb_message_type {
 	HB_MESSAGE_OFFER = 4,	 /* a chunk of a data node's offer */
 	HB_MESSAGE_FETCH = 5,	 /* A data node asks for the snapshot. */
 	HB_MESSAGE_SNAPSHOT = 6, /* a chunk of the witness's reply */
+	HB_MESSAGE_CONFIG_PUT =
+		7, /* a chunk of an encrypted configuration for the witness (WT14) */
+	HB_MESSAGE_CONFIG_QUERY = 8, /* A data node asks whether the witness has a configuration. */
+	HB_MESSAGE_CONFIG_REPLY = 9, /* a chunk of the witness's reply */
 };
 
 /* Why a datagram was dropped. Each reason has a counter in the statistics. */
@@ -233,6 +237,22 @@ struct hb_chunk {
 	size_t n;
 };
 
+/* Identifies a configuration as the cluster record does (C1). */
+struct config_version {
+	uint64_t generation, hash;
+};
+
+static inline bool config_version_equal(const struct config_version *a,
+					const struct config_version *b)
+{
+	return a->generation == b->generation && a->hash == b->hash;
+}
+
+struct hb_config_query {
+	struct config_version version;
+	bool wants_text; /* Otherwise the witness only says whether it has the configuration. */
+};
+
 struct hb_datagram {
 	const uint8_t *data;
 	size_t n;
@@ -251,6 +271,7 @@ struct hb_decoded {
 	struct heartbeat heartbeat; /* The heartbeat's records point into the caller's buffer. */
 	struct hb_event_msg event_msg;
 	struct hb_chunk chunk;
+	struct hb_config_query config_query;
 	/* For a probe reply, only this, `type` and `from` are set. */
 	struct bpf_probe_reply probe_reply;
 };
@@ -390,6 +411,20 @@ void hb_udp_send_offer(struct hb_udp *udp, uint8_t node, const struct snapshot_o
 bool hb_udp_repeat_offer(struct hb_udp *udp, uint8_t node);
 /* Asks a witness for its snapshot. hb_udp_receive() returns at most one reply for each call. */
 void hb_udp_send_fetch(struct hb_udp *udp, uint8_t node);
+/*
+ * Encrypts the text of a configuration with the first cluster key, and sends it to a witness
+ * (WT14). Returns 0, -EMSGSIZE if the text is too long for a witness, or another -errno.
+ */
+_must_check_ int hb_udp_send_config(struct hb_udp *udp, uint8_t node,
+				    const struct config_version *version, const char *text);
+/* Asks a witness about a configuration. hb_udp_receive() returns at most one reply per call. */
+void hb_udp_query_config(struct hb_udp *udp, uint8_t node, const struct hb_config_query *query);
+
+struct hb_config_reply {
+	struct config_version version;
+	bool is_held;	  /* The witness says that it has this version, under one of our keys. */
+	const char *text; /* NULL unless the reply has an authentic text of this version */
+};
 
 /*
  * A received message. `repeated` is set if the heartbeat is a duplicate of one from another link.
@@ -404,10 +439,11 @@ struct hb_udp_message {
 	/* For HB_MESSAGE_SNAPSHOT, only these, decoded.type and decoded.from are set. */
 	struct snapshot_id snapshot_id;		 /* as the witness states it */
 	const struct witness_snapshot *snapshot; /* NULL if the seal is invalid */
+	struct hb_config_reply config;		 /* for HB_MESSAGE_CONFIG_REPLY, like the above */
 };
 /*
  * Returns the next received message: a part of a peer's newest heartbeat, an event message, the
- * newest probe reply on a link, or a witness's snapshot. The result is 1 with the message in *ret,
+ * newest probe reply on a link, or a witness's reply. The result is 1 with the message in *ret,
  * or 0 if none is left. Pointers in *ret are valid until the next call. Only a bounded number of
  * datagrams is read at a time, so a flood cannot stall the caller; the rest stay in the socket.
  */

@@ -62,7 +62,7 @@ _must_check_ int witness_unseal_snapshot(const struct sealed_snapshot *sealed, u
 
 /* A message that is ready to be sent, any number of times. All zeros: there is none. */
 struct witness_transfer {
-	uint8_t type; /* HB_MESSAGE_OFFER or HB_MESSAGE_SNAPSHOT */
+	uint8_t type; /* enum hb_message_type */
 	uint8_t from;
 	uint32_t n_sent; /* the number of chunks sent so far, which determines the next one */
 	uint32_t size;
@@ -123,6 +123,52 @@ _must_check_ int witness_decode_reply(const uint8_t *data, size_t n,
  */
 void codec_witness_settings(struct codec *c, struct witness_settings *settings);
 void codec_snapshot_label(struct codec *c, uint8_t n_nodes, struct snapshot_label *label);
+
+/* ---- copies of the configuration (WT14) ---- */
+
+/* A copy is the id of a cluster key, a nonce, the encrypted text and an authentication tag. */
+#define WITNESS_COPY_KEY_ID_BYTES 4
+#define WITNESS_COPY_NONCE_BYTES  12
+#define WITNESS_COPY_OVERHEAD	  (WITNESS_COPY_KEY_ID_BYTES + WITNESS_COPY_NONCE_BYTES + 16)
+#define WITNESS_COPY_MAX	  (WITNESS_TRANSFER_MAX - sizeof(struct config_version))
+
+/* `data` belongs to the caller. In a reply, it may be empty, or end after the key id. */
+struct config_copy {
+	struct config_version version;
+	const uint8_t *data;
+	size_t n;
+};
+
+struct config_plaintext {
+	struct config_version version;
+	const char *text;
+	uint8_t nonce[WITNESS_COPY_NONCE_BYTES]; /* random */
+};
+
+/* Encrypts with the first of `cluster_keys`. Returns the length, or -EMSGSIZE. */
+_must_check_ int witness_encrypt_config(const struct config_plaintext *plain, uint64_t cluster_id,
+					const struct hb_keys *cluster_keys,
+					uint8_t out[WITNESS_COPY_MAX]);
+/* Whether the copy claims to be encrypted with one of `cluster_keys`. */
+bool witness_copy_has_known_key(const struct config_copy *copy, const struct hb_keys *cluster_keys);
+/*
+ * Writes the text and a NUL. Returns 0, -EKEYREJECTED if the key is unknown, or -EBADMSG if the
+ * copy was altered or is of another version or cluster. `ret_text` is undefined after an error.
+ */
+_must_check_ int witness_decrypt_config(const struct config_copy *copy, uint64_t cluster_id,
+					const struct hb_keys *cluster_keys,
+					char ret_text[WITNESS_COPY_MAX]);
+
+/* `type` is HB_MESSAGE_CONFIG_PUT or HB_MESSAGE_CONFIG_REPLY. */
+void witness_prepare_copy(enum hb_message_type type, uint8_t from, const struct config_copy *copy,
+			  struct witness_transfer *ret);
+/* Decodes a whole transfer of either type. ret->data points into `data`. Returns 0 or -EBADMSG. */
+_must_check_ int witness_decode_copy(const uint8_t *data, size_t n, struct config_copy *ret);
+/* Returns the datagram's length. */
+size_t witness_encode_config_query(uint8_t from, const struct hb_config_query *query,
+				   const struct hb_limits *limits,
+				   const struct hb_keys *witness_key, uint8_t out[HB_DATAGRAM_MAX]);
+void codec_config_version(struct codec *c, struct config_version *version);
 
 /* ---- tickets ---- */
 

@@ -61,23 +61,28 @@ static void prepare_write(struct witness_cluster *cluster)
 	cluster->delayed_write = job;
 }
 
-/* Returns when the delayed write may begin. Two writes of one file must never overlap. */
+/* Returns when the next write may begin. Two writes of one file must never overlap. */
 static ha_time get_write_time(const struct witness_cluster *cluster)
 {
-	if (!cluster->delayed_write || cluster->is_writing)
+	if ((!cluster->delayed_write && !cluster->copies_due) || cluster->is_writing)
 		return HA_TIME_NEVER;
 	return witness_cluster_available_at(cluster, BUDGET_WRITES);
 }
 
 static void submit_write_if_due(struct witness_cluster *cluster)
 {
-	if (!cluster->delayed_write || cluster->is_writing)
-		return;
+	struct witness_write *job;
+
 	if (!ha_time_reached(get_write_time(cluster), cluster->service->now))
+		return;
+	/* The records on disk then never name a copy that has arrived but is not stored. */
+	job = cluster->copies_due ? witness_copies_prepare_write(cluster)
+				  : TAKE_PTR(cluster->delayed_write);
+	if (!job)
 		return;
 	witness_cluster_charge(cluster, BUDGET_WRITES, 1);
 	cluster->is_writing = true;
-	witness_writer_submit(cluster->service->writer, TAKE_PTR(cluster->delayed_write));
+	witness_writer_submit(cluster->service->writer, job);
 }
 
 static void report_write_result(struct witness_cluster *cluster, uint64_t generation, int result)
@@ -91,7 +96,12 @@ static void report_write_result(struct witness_cluster *cluster, uint64_t genera
 void witness_cluster_finish_write(struct witness_cluster *cluster, const struct witness_write *job)
 {
 	cluster->is_writing = false;
-	report_write_result(cluster, job->generation, job->result);
+	if (job->kind == WITNESS_FILE_STATE) {
+		report_write_result(cluster, job->generation, job->result);
+		return;
+	}
+	witness_copies_finish_write(cluster, job->result);
+	witness_cluster_step(cluster, &(struct core_event){.type = CORE_EVENT_TICK});
 }
 
 /* ---- steps ---- */
@@ -238,9 +248,12 @@ int witness_cluster_start(struct witness_cluster *cluster, const uint8_t *data, 
 
 void witness_cluster_discard_offers(struct witness_cluster *cluster, ha_time before)
 {
-	for (size_t i = 0; i < WITNESS_ASSEMBLIES; i++)
+	for (size_t i = 0; i < WITNESS_ASSEMBLIES; i++) {
 		if (ha_time_before(cluster->offers[i].updated_at, before))
 			free(TAKE_PTR(cluster->offers[i].assembly));
+		if (ha_time_before(cluster->puts[i].updated_at, before))
+			free(TAKE_PTR(cluster->puts[i].assembly));
+	}
 }
 
 void witness_cluster_stop(struct witness_cluster *cluster)
@@ -248,6 +261,7 @@ void witness_cluster_stop(struct witness_cluster *cluster)
 	for (uint8_t n = 0; n < NODES_MAX; n++)
 		witness_routes_forget_node(cluster, n);
 	witness_cluster_discard_offers(cluster, HA_TIME_NEVER);
+	witness_copies_free(cluster);
 	free(TAKE_PTR(cluster->delayed_write));
 	free(TAKE_PTR(cluster->sealed));
 	cluster->core = core_free(cluster->core);

@@ -117,6 +117,8 @@ static void load_cluster_from_disk(struct witness_service *service, const char *
 	service->now = clock_boottime();
 	if (witness_service_load(service, id, (const uint8_t *)data, n) < 0)
 		log_debug("continuing without cluster %s", id);
+	else
+		witness_copies_load(find_cluster(service, id));
 }
 
 int witness_service_load_all(struct witness_service *service)

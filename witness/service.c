@@ -73,6 +73,10 @@ static void dispatch_datagram(struct witness_service *service,
 		witness_snapshots_receive_offer(cluster, decoded, &datagram->route);
 	else if (decoded->type == HB_MESSAGE_FETCH)
 		witness_snapshots_answer_fetch(cluster, decoded->from, &datagram->route);
+	else if (decoded->type == HB_MESSAGE_CONFIG_PUT)
+		witness_copies_receive(cluster, decoded, &datagram->route);
+	else if (decoded->type == HB_MESSAGE_CONFIG_QUERY)
+		witness_copies_answer_query(cluster, decoded, &datagram->route);
 }
 
 /* A connected socket can hold datagrams of any sender, which arrived before connect(). */
@@ -135,7 +139,7 @@ static void begin_stop(struct witness_service *service)
 	uint64_t wait_us = compute_stop_wait_us(service);
 
 	notify_service_manager(service->notify, "STOPPING=1\nEXTEND_TIMEOUT_USEC=%" PRIu64,
-			       wait_us + HOUSEKEEPING_US + STOP_SLACK_US);
+			       (uint64_t)(wait_us + HOUSEKEEPING_US + STOP_SLACK_US));
 	service->is_stopping = true;
 	service->stop_at = ha_time_add(service->now, wait_us);
 	for (unsigned int i = 0; i < service->n_clusters; i++)

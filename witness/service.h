@@ -38,10 +38,17 @@ struct witness_node_state {
 	ha_time heard_at;		/* when `newest` arrived */
 };
 
-struct witness_incoming_offer {
+/* An offer or a copy of the configuration of which some chunks have arrived. */
+struct witness_incoming {
 	struct witness_assembly *assembly; /* NULL if the entry is unused */
 	uint8_t node;
 	ha_time updated_at;
+};
+
+struct witness_kept_copy {
+	struct config_version version;
+	uint8_t *data; /* NULL if the entry is unused */
+	size_t n;
 };
 
 enum witness_budget {
@@ -76,7 +83,11 @@ struct witness_cluster {
 	uint8_t *sealed; /* the snapshot of the core's label */
 	uint32_t n_sealed;
 	uint32_t n_chunks_sent;
-	struct witness_incoming_offer offers[WITNESS_ASSEMBLIES];
+	struct witness_incoming offers[WITNESS_ASSEMBLIES], puts[WITNESS_ASSEMBLIES];
+
+	struct witness_kept_copy copies[WITNESS_COPIES];
+	bool copies_due;     /* The copies wait to be written. */
+	bool copies_unsaved; /* Their last write has failed, and the next query repeats it. */
 
 	struct witness_write *delayed_write; /* waits for BUDGET_WRITES */
 	bool is_writing;		     /* The writer has a write of this cluster. */
@@ -148,7 +159,7 @@ void witness_cluster_run_timers(struct witness_cluster *cluster);
 void witness_cluster_finish_write(struct witness_cluster *cluster, const struct witness_write *job);
 /* Must follow each creation or replacement of the core. */
 void witness_cluster_adopt_core(struct witness_cluster *cluster);
-/* Frees the incomplete offers whose newest chunk has arrived before `before`. */
+/* Frees the incomplete transfers whose newest chunk has arrived before `before`. */
 void witness_cluster_discard_offers(struct witness_cluster *cluster, ha_time before);
 
 /* ---- witness/cluster_limits.c ---- */
@@ -202,11 +213,35 @@ void witness_routes_forget_node(struct witness_cluster *cluster, uint8_t node);
 
 /* ---- witness/snapshots.c ---- */
 
+/*
+ * Adds a chunk to its sender's entry among `entries`. Returns the transfer if it is complete, which
+ * is valid until the next chunk, and otherwise NULL.
+ */
+const struct witness_assembly *witness_snapshots_assemble(struct witness_cluster *cluster,
+							  struct witness_incoming *entries,
+							  const struct hb_decoded *decoded,
+							  const struct witness_route *route);
+/* Sends `n_chunks` chunks of the scratch space's reply by `route`. `path` may be NULL. */
+void witness_snapshots_send_reply(struct witness_cluster *cluster, const struct witness_path *path,
+				  const struct witness_route *route, unsigned int n_chunks);
 void witness_snapshots_receive_offer(struct witness_cluster *cluster,
 				     const struct hb_decoded *decoded,
 				     const struct witness_route *route);
 void witness_snapshots_answer_fetch(struct witness_cluster *cluster, uint8_t node,
 				    const struct witness_route *route);
+
+/* ---- witness/copies.c ---- */
+
+/* Reads the cluster's copies of the configuration. It blocks on the disk. */
+void witness_copies_load(struct witness_cluster *cluster);
+void witness_copies_free(struct witness_cluster *cluster);
+void witness_copies_receive(struct witness_cluster *cluster, const struct hb_decoded *decoded,
+			    const struct witness_route *route);
+void witness_copies_answer_query(struct witness_cluster *cluster, const struct hb_decoded *decoded,
+				 const struct witness_route *route);
+/* Returns a write of the copies, which the caller owns, or NULL if memory is short. */
+struct witness_write *witness_copies_prepare_write(struct witness_cluster *cluster);
+void witness_copies_finish_write(struct witness_cluster *cluster, int result);
 
 /* ---- witness/report.c ---- */
 

@@ -10,12 +10,12 @@
 /* ---- offers ---- */
 
 /* Returns the node's entry, or else the one that has been idle for the longest time. */
-static struct witness_incoming_offer *choose_entry(struct witness_cluster *cluster, uint8_t node)
+static struct witness_incoming *choose_entry(struct witness_incoming *entries, uint8_t node)
 {
-	struct witness_incoming_offer *oldest = &cluster->offers[0];
+	struct witness_incoming *oldest = &entries[0];
 
 	for (size_t i = 0; i < WITNESS_ASSEMBLIES; i++) {
-		struct witness_incoming_offer *entry = &cluster->offers[i];
+		struct witness_incoming *entry = &entries[i];
 
 		if (entry->assembly && entry->node == node)
 			return entry;
@@ -25,15 +25,16 @@ static struct witness_incoming_offer *choose_entry(struct witness_cluster *clust
 	return oldest;
 }
 
-/* Returns the buffer for a chunk, or NULL. An offer of one chunk needs no memory of its own. */
+/* Returns the buffer for a chunk, or NULL. A transfer of one chunk needs no memory of its own. */
 static struct witness_assembly *get_assembly(struct witness_cluster *cluster,
+					     struct witness_incoming *entries,
 					     const struct hb_decoded *decoded)
 {
-	struct witness_incoming_offer *entry;
+	struct witness_incoming *entry;
 
 	if (decoded->chunk.n == decoded->chunk.size)
 		return &cluster->service->scratch->small_offer;
-	entry = choose_entry(cluster, decoded->from);
+	entry = choose_entry(entries, decoded->from);
 	if (!entry->assembly)
 		entry->assembly = calloc(1, sizeof *entry->assembly);
 	entry->node = decoded->from;
@@ -72,22 +73,30 @@ static int take_offer(struct witness_cluster *cluster, const struct witness_asse
 	return 0;
 }
 
+const struct witness_assembly *witness_snapshots_assemble(struct witness_cluster *cluster,
+							  struct witness_incoming *entries,
+							  const struct hb_decoded *decoded,
+							  const struct witness_route *route)
+{
+	struct witness_assembly *assembly;
+
+	/* A recording that is sent from elsewhere must not displace the chunks of a real offer. */
+	if (!witness_routes_find_path(cluster, decoded->from, route))
+		return NULL;
+	if (!witness_cluster_spend(cluster, BUDGET_CHUNKS_IN, 1))
+		return NULL;
+	assembly = get_assembly(cluster, entries, decoded);
+	return assembly && witness_assemble_chunk(assembly, &decoded->chunk) ? assembly : NULL;
+}
+
 void witness_snapshots_receive_offer(struct witness_cluster *cluster,
 				     const struct hb_decoded *decoded,
 				     const struct witness_route *route)
 {
-	struct witness_assembly *assembly;
-	int r;
+	const struct witness_assembly *assembly =
+		witness_snapshots_assemble(cluster, cluster->offers, decoded, route);
+	int r = assembly ? take_offer(cluster, assembly) : 0;
 
-	/* A recording that is sent from elsewhere must not displace the chunks of a real offer. */
-	if (!witness_routes_find_path(cluster, decoded->from, route))
-		return;
-	if (!witness_cluster_spend(cluster, BUDGET_CHUNKS_IN, 1))
-		return;
-	assembly = get_assembly(cluster, decoded);
-	if (!assembly || !witness_assemble_chunk(assembly, &decoded->chunk))
-		return;
-	r = take_offer(cluster, assembly);
 	if (r < 0)
 		witness_cluster_log(cluster, LOG_LEVEL_WARNING,
 				    "cannot take the records and settings of node %s: %s. Upgrade "
@@ -113,6 +122,22 @@ static unsigned int spend_reply_budget(struct witness_cluster *cluster, bool is_
 	return granted;
 }
 
+void witness_snapshots_send_reply(struct witness_cluster *cluster, const struct witness_path *path,
+				  const struct witness_route *route, unsigned int n_chunks)
+{
+	struct witness_transfer *reply = &cluster->service->scratch->reply;
+
+	reply->n_sent = cluster->n_chunks_sent; /* Continue where the previous reply ended. */
+	for (unsigned int i = 0; i < n_chunks; i++) {
+		uint8_t datagram[HB_DATAGRAM_MAX];
+		size_t n =
+			witness_encode_next_chunk(reply, &cluster->limits, &cluster->key, datagram);
+
+		witness_socket_send(witness_routes_get_socket(cluster, path), route, datagram, n);
+	}
+	cluster->n_chunks_sent = reply->n_sent;
+}
+
 void witness_snapshots_answer_fetch(struct witness_cluster *cluster, uint8_t node,
 				    const struct witness_route *route)
 {
@@ -129,13 +154,5 @@ void witness_snapshots_answer_fetch(struct witness_cluster *cluster, uint8_t nod
 	if (n_chunks == 0)
 		return;
 	witness_prepare_reply(cluster->ticket.settings.self, &sealed, reply);
-	reply->n_sent = cluster->n_chunks_sent; /* Continue where the previous reply ended. */
-	for (unsigned int i = 0; i < n_chunks; i++) {
-		uint8_t datagram[HB_DATAGRAM_MAX];
-		size_t n =
-			witness_encode_next_chunk(reply, &cluster->limits, &cluster->key, datagram);
-
-		witness_socket_send(witness_routes_get_socket(cluster, path), route, datagram, n);
-	}
-	cluster->n_chunks_sent = reply->n_sent;
+	witness_snapshots_send_reply(cluster, path, route, n_chunks);
 }

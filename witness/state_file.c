@@ -13,6 +13,7 @@
 #include <sys/stat.h>
 
 #define FILE_MAGIC    "HFwt"
+#define COPIES_MAGIC  "HFwc"
 #define FILE_VERSION  1
 #define KEY_ID_DIGITS 8
 #define PATH_SIZE     (WITNESS_ID_SIZE + sizeof "/state.damaged")
@@ -81,23 +82,71 @@ int witness_file_encode(const struct witness_file *file, uint8_t out[WITNESS_FIL
 	return w.failed ? -EMSGSIZE : (int)(w.at - out);
 }
 
-int witness_file_decode(const uint8_t *data, size_t n, struct witness_file *ret)
+/* Checks the magic, the checksum and the version, and returns a reader of the contents. */
+static int open_contents(const uint8_t *data, size_t n, const char *magic, struct codec *ret)
 {
-	struct codec r = codec_reader(data, n), contents;
+	struct codec r = codec_reader(data, n);
 	uint32_t version;
 
 	if (n < 12)
 		return -EBADMSG;
-	codec_magic(&r, FILE_MAGIC);
+	codec_magic(&r, magic);
 	version = codec_get_u32(&r);
-	contents = codec_slice(&r, codec_bytes_left(&r) - 4);
+	*ret = codec_slice(&r, codec_bytes_left(&r) - 4);
 	codec_checksum(&r, data);
 	if (r.failed)
 		return -EBADMSG;
-	if (version != FILE_VERSION)
-		return -EPROTONOSUPPORT;
+	return version == FILE_VERSION ? 0 : -EPROTONOSUPPORT;
+}
+
+int witness_file_decode(const uint8_t *data, size_t n, struct witness_file *ret)
+{
+	struct codec contents;
+	int r = open_contents(data, n, FILE_MAGIC, &contents);
+
+	if (r < 0)
+		return r;
 	memset(ret, 0, sizeof *ret);
 	codec_file_contents(&contents, ret);
+	return contents.failed || codec_bytes_left(&contents) > 0 ? -EBADMSG : 0;
+}
+
+static void codec_copies(struct codec *c, struct config_copy copies[WITNESS_COPIES])
+{
+	for (struct config_copy *copy = copies; copy < copies + WITNESS_COPIES; copy++) {
+		uint32_t n = (uint32_t)copy->n;
+
+		codec_config_version(c, &copy->version);
+		codec_u32(c, &n);
+		codec_validate(c, n == 0 || (n >= WITNESS_COPY_OVERHEAD && n <= WITNESS_COPY_MAX));
+		if (c->is_reader)
+			*copy = (struct config_copy){copy->version, codec_advance(c, n), n};
+		else if (n > 0)
+			codec_put_bytes(c, copy->data, n);
+	}
+}
+
+int witness_copies_encode(const struct config_copy copies[WITNESS_COPIES],
+			  uint8_t out[WITNESS_COPIES_FILE_MAX])
+{
+	struct codec w = codec_writer(out, WITNESS_COPIES_FILE_MAX);
+
+	codec_magic(&w, COPIES_MAGIC);
+	codec_put_u32(&w, FILE_VERSION);
+	codec_copies(&w, codec_unconst(copies));
+	codec_checksum(&w, out);
+	return w.failed ? -EMSGSIZE : (int)(w.at - out);
+}
+
+int witness_copies_decode(const uint8_t *data, size_t n, struct config_copy ret[WITNESS_COPIES])
+{
+	struct codec contents;
+	int r = open_contents(data, n, COPIES_MAGIC, &contents);
+
+	if (r < 0)
+		return r;
+	memset(ret, 0, WITNESS_COPIES * sizeof *ret);
+	codec_copies(&contents, ret);
 	return contents.failed || codec_bytes_left(&contents) > 0 ? -EBADMSG : 0;
 }
 
@@ -137,11 +186,20 @@ int witness_file_read(const char *id, char **ret_data, size_t *ret_n)
 	return file_load(format_path(id, "state", path), WITNESS_FILE_MAX, ret_data, ret_n, NULL);
 }
 
-int witness_file_write(const char *id, const uint8_t *data, size_t n)
+int witness_copies_read(const char *id, char **ret_data, size_t *ret_n)
 {
 	char path[PATH_SIZE];
 
-	return file_write_atomic(format_path(id, "state", path), (const char *)data, n, NULL);
+	return file_load(format_path(id, "config", path), WITNESS_COPIES_FILE_MAX, ret_data, ret_n,
+			 NULL);
+}
+
+int witness_file_write(const char *id, enum witness_file_kind kind, const uint8_t *data, size_t n)
+{
+	const char *name = kind == WITNESS_FILE_COPIES ? "config" : "state";
+	char path[PATH_SIZE];
+
+	return file_write_atomic(format_path(id, name, path), (const char *)data, n, NULL);
 }
 
 int witness_file_create(const char *id, const uint8_t *data, size_t n)
@@ -160,7 +218,8 @@ int witness_file_create(const char *id, const uint8_t *data, size_t n)
 
 int witness_file_remove(const char *id)
 {
-	static const char *const names[] = {"state.new", "state", "state.damaged"};
+	static const char *const names[] = {"state.new", "state", "state.damaged", "config.new",
+					    "config"};
 	char path[PATH_SIZE];
 
 	for (unsigned int try = 0; try < REMOVE_TRIES; try++) {

@@ -4,8 +4,8 @@
 
 /*
  * The state directory of the witness service. It has one subdirectory for each cluster, whose name
- * is the cluster's id, with one state file. All paths are relative to the state directory, which is
- * the working directory of the process.
+ * is the cluster's id, with a state file and a file of encrypted configurations (WT14). All paths
+ * are relative to the state directory, which is the working directory of the process.
  */
 
 #include "include/ipc/witness.h"
@@ -45,15 +45,30 @@ _must_check_ int witness_file_encode(const struct witness_file *file,
 /* Returns 0, -EBADMSG for a damaged file, or -EPROTONOSUPPORT if a newer version wrote it. */
 _must_check_ int witness_file_decode(const uint8_t *data, size_t n, struct witness_file *ret);
 
+/* The agreed configuration, and the one that may replace it. */
+#define WITNESS_COPIES		2
+#define WITNESS_COPIES_FILE_MAX (64 + WITNESS_COPIES * WITNESS_TRANSFER_MAX)
+
+/* An unused entry has no bytes. Returns the length, or -EMSGSIZE. */
+_must_check_ int witness_copies_encode(const struct config_copy copies[WITNESS_COPIES],
+				       uint8_t out[WITNESS_COPIES_FILE_MAX]);
+/* The results are those of witness_file_decode(). The copies point into `data`. */
+_must_check_ int witness_copies_decode(const uint8_t *data, size_t n,
+				       struct config_copy ret[WITNESS_COPIES]);
+
+enum witness_file_kind { WITNESS_FILE_STATE, WITNESS_FILE_COPIES };
+
 void witness_file_format_id(const struct witness_ticket *ticket, char ret[WITNESS_ID_SIZE]);
 bool witness_file_is_id(const char *text);
 
 /* The following functions may block on the disk. They return 0 or -errno. */
 
-/* Reads the state file of a cluster. The caller frees *ret_data. */
+/* These read a file of a cluster. The caller frees *ret_data. */
 _must_check_ int witness_file_read(const char *id, char **ret_data, size_t *ret_n);
-/* Replaces the state file atomically and durably. Fails if the cluster has been removed. */
-_must_check_ int witness_file_write(const char *id, const uint8_t *data, size_t n);
+_must_check_ int witness_copies_read(const char *id, char **ret_data, size_t *ret_n);
+/* Replaces a file atomically and durably. Fails if the cluster has been removed. */
+_must_check_ int witness_file_write(const char *id, enum witness_file_kind kind,
+				    const uint8_t *data, size_t n);
 /* Creates the cluster's directory if necessary. An existing state file is kept as a backup. */
 _must_check_ int witness_file_create(const char *id, const uint8_t *data, size_t n);
 /* Deletes the cluster's directory. */

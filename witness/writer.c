@@ -53,7 +53,7 @@ static void *run_writer_thread(void *userdata)
 		job = dequeue_write(&writer->waiting);
 		pthread_mutex_unlock(&writer->lock);
 
-		job->result = witness_file_write(job->id, job->data, job->n);
+		job->result = witness_file_write(job->id, job->kind, job->data, job->n);
 
 		pthread_mutex_lock(&writer->lock);
 		enqueue_write(&writer->finished, job);

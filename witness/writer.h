@@ -13,6 +13,7 @@
 struct witness_write {
 	struct witness_write *next;
 	char id[WITNESS_ID_SIZE];
+	enum witness_file_kind kind;
 	void *userdata;
 	uint64_t generation;
 	int result; /* 0 or -errno, once the write is finished */

@@ -635,9 +635,17 @@ static void handle_peer_message(struct agent *agent, const struct hb_udp_message
 						    .snapshot = {.node = d->from,
 								 .id = m->snapshot_id,
 								 .snapshot = m->snapshot}});
+		config_fetch_check_soon(agent->config_txn);
+		break;
+	case HB_MESSAGE_CONFIG_REPLY:
+		agent->needs_full_pass = true;
+		config_fetch_on_witness_reply(agent->config_txn, &m->config);
+		config_witness_on_reply(agent->config_txn, &m->config, now);
 		break;
 	case HB_MESSAGE_OFFER: /* The transport drops these, which only a witness accepts. */
 	case HB_MESSAGE_FETCH:
+	case HB_MESSAGE_CONFIG_PUT:
+	case HB_MESSAGE_CONFIG_QUERY:
 		break;
 	case HB_MESSAGE_EVENTS:
 	default:
@@ -1105,6 +1113,7 @@ static int on_restart_signal(sd_event_source *source, const struct signalfd_sigi
 /* The snapshots that witnesses keep must be sealed with the present cluster keys (WT9). */
 static void request_new_seals(struct agent *agent)
 {
+	config_witness_recheck(agent->config_txn);
 	if (config_get_keyless_nodes(agent->ctx.config))
 		post_core_event(&agent->ctx, &(struct core_event){.type = CORE_EVENT_KEYS_CHANGED});
 }

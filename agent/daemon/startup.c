@@ -191,7 +191,7 @@ static int start_cluster_transports(struct agent *agent)
 	r = hb_udp_new(lan, &agent->lan, error);
 	if (r < 0)
 		log_err("%s", error[0] ? error : strerror(-r));
-	agent->ports.lan = agent->lan;
+	agent->ports.lan = agent->config_txn->lan = agent->lan;
 	if (r >= 0)
 		r = port_conflict_detect(&agent->ports);
 	if (r >= 0)

@@ -88,6 +88,13 @@ struct udp_witness {
 	enum udp_fetch_state fetch;
 	struct witness_transfer offer;
 	struct witness_assembly reply;
+	/* The last copy of a configuration is kept, so that the chunks of repetitions add up. */
+	bool has_put;
+	struct config_version put_version;
+	struct witness_transfer put;
+	enum udp_fetch_state query; /* like `fetch`, for a configuration (WT14) */
+	struct witness_assembly config_reply;
+	char *config_text; /* the decrypted text of the last reply, or NULL */
 	/* Buffers that are too large for the stack. */
 	uint8_t sealed[WITNESS_SEALED_MAX];
 	struct witness_snapshot snapshot;
@@ -276,6 +283,14 @@ bool udp_admit_witness_heartbeat(struct udp_witness *witness, const struct udp_a
 void udp_receive_snapshot_chunk(struct udp_witness *witness, const struct hb_chunk *chunk);
 /* Stores the next complete snapshot in *ret. Returns false if there is none. */
 bool udp_next_snapshot(struct hb_udp *udp, struct hb_udp_message *ret);
+/* Sends each chunk of the transfer once to the witness `node`, on every link. */
+void udp_send_transfer(struct hb_udp *udp, uint8_t node, struct witness_transfer *transfer);
+
+/* ---- hb/udp/udp_witness_config.c ---- */
+
+void udp_receive_config_chunk(struct udp_witness *witness, const struct hb_chunk *chunk);
+/* Returns true, and fills in *ret, if a witness has answered a query about a configuration. */
+bool udp_next_config_reply(struct hb_udp *udp, struct hb_udp_message *ret);
 
 /* ---- hb/udp/udp_tx.c ---- */
 

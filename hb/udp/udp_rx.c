@@ -451,6 +451,8 @@ static enum hb_drop_reason receive_peer_message(struct hb_udp *udp, uint8_t node
 		receive_event_msg(udp, peer, a);
 	else if (d->type == HB_MESSAGE_SNAPSHOT)
 		udp_receive_snapshot_chunk(peer->witness, &d->chunk);
+	else if (d->type == HB_MESSAGE_CONFIG_REPLY)
+		udp_receive_config_chunk(peer->witness, &d->chunk);
 	else
 		receive_heartbeat(udp, peer, a);
 	return HB_OK;
@@ -731,7 +733,7 @@ int hb_udp_receive(struct hb_udp *udp, ha_time now, struct hb_udp_message *ret)
 	 */
 	if (udp_next_probe_reply(udp, ret))
 		return 1;
-	if (udp_next_snapshot(udp, ret))
+	if (udp_next_snapshot(udp, ret) || udp_next_config_reply(udp, ret))
 		return 1;
 	udp->delivering = false;
 	return 0;

@@ -39,6 +39,7 @@ void udp_free_witnesses(struct hb_udp *udp)
 
 	node_mask_for_each (n, udp->witnesses) {
 		hb_keys_wipe(&udp->peer[n].witness->key);
+		free(udp->peer[n].witness->config_text);
 		free(udp->peer[n].witness);
 	}
 }
@@ -64,18 +65,23 @@ void udp_send_witness_heartbeats(struct hb_udp *udp, const struct heartbeat_head
 	}
 }
 
+void udp_send_transfer(struct hb_udp *udp, uint8_t node, struct witness_transfer *transfer)
+{
+	for (unsigned int left = witness_count_chunks(transfer); left > 0; left--) {
+		size_t size = witness_encode_next_chunk(transfer, &udp->limits,
+							&udp->peer[node].witness->key, udp->out);
+
+		udp_send_on_all_links(udp, size, node_bit(node));
+	}
+}
+
 bool hb_udp_repeat_offer(struct hb_udp *udp, uint8_t node)
 {
 	struct udp_witness *witness = udp->peer[node].witness;
 
 	if (!witness || !witness->has_offer)
 		return false;
-	for (unsigned int left = witness_count_chunks(&witness->offer); left > 0; left--) {
-		size_t size = witness_encode_next_chunk(&witness->offer, &udp->limits,
-							&witness->key, udp->out);
-
-		udp_send_on_all_links(udp, size, node_bit(node));
-	}
+	udp_send_transfer(udp, node, &witness->offer);
 	return true;
 }
 
@@ -98,7 +104,7 @@ void udp_discard_offers(struct hb_udp *udp)
 	unsigned int n;
 
 	node_mask_for_each (n, udp->witnesses)
-		udp->peer[n].witness->has_offer = false;
+		udp->peer[n].witness->has_offer = udp->peer[n].witness->has_put = false;
 }
 
 void hb_udp_send_fetch(struct hb_udp *udp, uint8_t node)
@@ -121,7 +127,7 @@ bool udp_may_witness_send(const struct hb_decoded *d)
 {
 	const struct heartbeat *v = &d->heartbeat;
 
-	if (d->type == HB_MESSAGE_SNAPSHOT)
+	if (d->type == HB_MESSAGE_SNAPSHOT || d->type == HB_MESSAGE_CONFIG_REPLY)
 		return true;
 	if (d->type != HB_MESSAGE_HEARTBEAT || d->continuation || d->part != 0)
 		return false;

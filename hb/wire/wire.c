@@ -180,11 +180,18 @@ enum hb_drop_reason wire_decode_authenticated(const uint8_t *data, size_t n,
 		return HB_OK;
 	case HB_MESSAGE_OFFER:
 	case HB_MESSAGE_SNAPSHOT:
+	case HB_MESSAGE_CONFIG_PUT:
+	case HB_MESSAGE_CONFIG_REPLY:
 		ret->incarnation = ret->sequence = 0;
 		return wire_decode_chunk(body, body_bytes, &ret->chunk) ? HB_OK : HB_DROP_FORMAT;
 	case HB_MESSAGE_FETCH:
 		ret->incarnation = ret->sequence = 0;
 		return wire_decode_fetch(body, body_bytes) ? HB_OK : HB_DROP_FORMAT;
+	case HB_MESSAGE_CONFIG_QUERY:
+		ret->incarnation = ret->sequence = 0;
+		return wire_decode_config_query(body, body_bytes, &ret->config_query)
+			       ? HB_OK
+			       : HB_DROP_FORMAT;
 	case HB_MESSAGE_PROBE_REPLY: /* Probe replies have their own format. */
 	default:
 		return HB_DROP_FORMAT;

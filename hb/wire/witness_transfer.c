@@ -186,11 +186,12 @@ static void codec_offer(struct codec *c, struct snapshot_offer *offer)
 	codec_validate(c, offer->label.id.number > 0);
 }
 
-/* Appends the sealed snapshot to the bytes that `w` has written into the transfer. */
+/* Appends a sealed snapshot or a copy to the bytes that `w` has written into the transfer. */
 static void finish_transfer(struct witness_transfer *transfer, struct codec *w,
 			    const uint8_t *sealed, size_t n)
 {
-	codec_put_bytes(w, sealed, n);
+	if (n > 0)
+		codec_put_bytes(w, sealed, n);
 	assert(!w->failed);
 	transfer->n_sent = 0;
 	transfer->size = (uint32_t)(w->at - transfer->data);
@@ -246,4 +247,62 @@ int witness_decode_reply(const uint8_t *data, size_t n, struct sealed_snapshot *
 
 	wire_codec_snapshot_id(&r, NODES_MAX, &ret_sealed->id);
 	return take_sealed_bytes(&r, ret_sealed);
+}
+
+/* ---- copies of the configuration (WT14) ---- */
+
+void codec_config_version(struct codec *c, struct config_version *version)
+{
+	wire_codec_bounded_u64(c, &version->generation);
+	codec_u64(c, &version->hash);
+}
+
+static void codec_config_query(struct codec *c, uint8_t *from, struct hb_config_query *query)
+{
+	codec_u8(c, from);
+	codec_config_version(c, &query->version);
+	codec_bool(c, &query->wants_text);
+	codec_zeros(c, 1);
+}
+
+size_t witness_encode_config_query(uint8_t from, const struct hb_config_query *query,
+				   const struct hb_limits *limits,
+				   const struct hb_keys *witness_key, uint8_t out[HB_DATAGRAM_MAX])
+{
+	const struct wire_frame frame = {.major = WIRE_MAJOR_NO_SITES,
+					 .type = HB_MESSAGE_CONFIG_QUERY};
+	struct codec w = codec_writer(out + WIRE_HEADER_BYTES, WIRE_ORIGIN_BYTES);
+
+	codec_config_query(&w, &from, codec_unconst(query));
+	return wire_add_header_and_hmac(frame, WIRE_ORIGIN_BYTES, limits, witness_key, out);
+}
+
+bool wire_decode_config_query(const uint8_t *body, size_t n, struct hb_config_query *ret)
+{
+	struct codec r = codec_reader(body, n);
+	uint8_t from;
+
+	codec_config_query(&r, &from, ret);
+	return !r.failed && codec_bytes_left(&r) == 0;
+}
+
+void witness_prepare_copy(enum hb_message_type type, uint8_t from, const struct config_copy *copy,
+			  struct witness_transfer *ret)
+{
+	struct codec w = codec_writer(ret->data, sizeof ret->data);
+
+	ret->type = (uint8_t)type;
+	ret->from = from;
+	codec_config_version(&w, codec_unconst(&copy->version));
+	finish_transfer(ret, &w, copy->data, copy->n);
+}
+
+int witness_decode_copy(const uint8_t *data, size_t n, struct config_copy *ret)
+{
+	struct codec r = codec_reader(data, n);
+
+	codec_config_version(&r, &ret->version);
+	ret->data = r.at;
+	ret->n = codec_bytes_left(&r);
+	return r.failed || ret->n > WITNESS_COPY_MAX ? -EBADMSG : 0;
 }

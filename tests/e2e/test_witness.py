@@ -16,6 +16,7 @@ import pytest
 from lib import (
     BIN,
     SETTLE_TIME,
+    VIP,
     Cluster,
     Varlink,
     check_lost_requests,
@@ -32,6 +33,7 @@ pytestmark = pytest.mark.root
 WITNESS = 'n3'
 SECRET = 'a-secret-of-the-configuration'
 HOSTS = ('n1', 'n2')
+SECOND_ADDRESS = '10.90.0.101'
 SLOW_RESTART = 1.5  # seconds; longer than a lease
 
 
@@ -68,14 +70,24 @@ def other(node):
     return HOSTS[node == HOSTS[0]]
 
 
-def take_turns(c, first, change):
-    """Makes a change while `first` is off, and then leaves `first` alone with the witness."""
+def miss_change(c, first, change, keeps_copy=True):
+    """Makes a change while `first` is off, and then leaves `first` alone with the witness. Without
+    its copy of the configuration, the witness is like one of version 0.11.0."""
     second = other(first)
     c.power_off(first)
     c.wait_members(second, [second, WITNESS])
     change(second)
     c.power_off(second)
+    if not keeps_copy:
+        c.power_off(WITNESS)
+        for path in Path(c.dir, WITNESS).glob('state/*/config'):
+            path.unlink()
+        c.boot(WITNESS)
     c.boot(first)
+
+
+def take_turns(c, first, change, keeps_copy=True):
+    miss_change(c, first, change, keeps_copy)
     c.wait_members(first, [first, WITNESS])
 
 
@@ -125,7 +137,7 @@ def test_missed_change_is_not_discarded(use_cluster):
         revoke_token(c, node, 'stolen')
 
     create_token(c, 'n1', 'stolen')
-    take_turns(c, 'n1', change)
+    take_turns(c, 'n1', change, keeps_copy=False)
     edited = Path(c.dir, 'edited')
     edited.write_text(c.config_text('n1').replace('name = "web";', 'name = "web"; comment = "x";'))
     for command in (
@@ -167,7 +179,7 @@ def test_discarding_a_missed_change_revives_no_token(use_cluster, revokes, creat
 
     if revokes:
         create_token(c, 'n1', 'stolen')
-    take_turns(c, 'n1', change)
+    take_turns(c, 'n1', change, keeps_copy=False)
     c.cli('n1', 'config', 'apply', '--force', f'{c.dir}/n1/conf', '--yes')
     create_token(c, 'n1', 'new')
     c.boot('n2')
@@ -195,6 +207,79 @@ def test_token_stays_revoked_after_a_change_in_ignorance(use_cluster):
     for node in HOSTS:
         c.wait(f'the tokens of {node}', lambda: list_tokens(c, node) == ['new'])
     assert any('returned token stolen' in event['message'] for event in c.events('n2'))
+
+
+def apply_edit(c, node, old, new, check=True):
+    edited = Path(c.dir, 'edited')
+    edited.write_text(Path(c.dir, node, 'conf').read_text().replace(old, new))
+    return c.cli(node, 'config', 'apply', edited, '--yes', check=check)
+
+
+def has_second_address(c, node):
+    return SECOND_ADDRESS in c.run_in(node, 'ip', 'address').stdout
+
+
+def test_missed_change_comes_from_the_witness(use_cluster):
+    """The objects stay the same, so nothing but the text is missing."""
+    c = use_cluster(Pair().up()).wait_healthy()
+    create_token(c, 'n1', 'stolen')
+    take_turns(c, 'n1', lambda node: revoke_token(c, node, 'stolen'))
+    c.wait('the revocation', lambda: list_tokens(c, 'n1') == [])
+    apply_edit(c, 'n1', VIP, SECOND_ADDRESS)
+    c.boot('n2')
+    c.wait_healthy()
+
+    take_turns(c, 'n2', lambda node: apply_edit(c, node, SECOND_ADDRESS, VIP))
+    c.wait('the new address', lambda: c.has_address('n2'))
+    assert not c.events('n2', 'config-failed')
+    assert not any(b'fip1"' in data for data in c.witness_files().values())
+
+
+def test_way_out_if_the_witness_lacks_the_missed_change(use_cluster):
+    c = use_cluster(Pair().up()).wait_healthy()
+    old, new = f'"fip1"; address = "{VIP}', f'"fip2"; address = "{SECOND_ADDRESS}'
+    miss_change(c, 'n2', lambda node: apply_edit(c, node, old, new), keeps_copy=False)
+    assert 'has missed a change' in wait_problem(c, 'n2', 'config-differs')['message']
+    assert 'force-quorum' in wait_problem(c, 'n2', 'action-required')['remedy']
+    shut_down(c, WITNESS)
+    c.wait('a forced quorum', lambda: c.cli('n2', *FORCE, check=False).returncode == 0)
+    c.wait('the old address', lambda: c.has_address('n2'))
+
+    for node in 'n1', WITNESS:
+        c.boot(node)
+    c.wait('the new address', lambda: any(has_second_address(c, node) for node in HOSTS))
+    c.wait_healthy()
+    assert not c.address_owners()
+    c.cli('n2', 'set', 'web', 'comment=later', '--yes')
+
+
+def test_change_that_the_witness_cannot_follow_is_refused(use_cluster):
+    c = use_cluster(Pair().up()).wait_healthy()
+    key = c.witness_keys[WITNESS]
+    edits = [
+        ('name = "e2e"', 'name = "other"'),
+        (key, key[::-1]),
+        ('witness = true;', 'witness = true; witness_port = 7000;'),
+    ]
+    for stopped in False, True:
+        if stopped:
+            c.cli('n1', 'cluster', 'stop', '--yes', '--wait')
+        for old, new in edits:
+            refused = apply_edit(c, 'n1', old, new, check=False)
+            assert refused.returncode and 'cannot follow' in refused.stdout + refused.stderr, new
+    c.cli('n1', 'cluster', 'start', '--wait')
+    c.wait_healthy()
+
+
+@pytest.mark.slow
+def test_witness_outlasts_a_slow_change_of_the_voters(use_cluster):
+    c = use_cluster(Pair(detection='3s').up()).wait_healthy()
+    c.wait_group('n1', 'web', current=['n1'])
+    c.power_off('n2')
+    c.wait_members('n1', ['n1', WITNESS])
+    shut_down(c, WITNESS)
+    c.wait_members('n1', ['n1'])
+    assert c.has_address('n1') and not c.events('n1', 'lease-expired')
 
 
 def impersonate(c, key):

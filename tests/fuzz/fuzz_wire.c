@@ -162,9 +162,10 @@ static void decode_and_check(const uint8_t *data, size_t n, const struct hb_limi
 	if (r != HB_OK)
 		return;
 	assert(d.from < limits->n_nodes && d.part < HB_PARTS_MAX);
-	if (d.type == HB_MESSAGE_FETCH)
+	if (d.type == HB_MESSAGE_FETCH || d.type == HB_MESSAGE_CONFIG_QUERY)
 		return;
-	if (d.type == HB_MESSAGE_OFFER || d.type == HB_MESSAGE_SNAPSHOT) {
+	if (d.type == HB_MESSAGE_OFFER || d.type == HB_MESSAGE_SNAPSHOT ||
+	    d.type == HB_MESSAGE_CONFIG_PUT || d.type == HB_MESSAGE_CONFIG_REPLY) {
 		static struct witness_assembly assembly;
 
 		assert(d.chunk.data + d.chunk.n == data + n - WIRE_MAC_BYTES);

@@ -112,6 +112,17 @@ static void fuzz_offer(const uint8_t *data, size_t n)
 	(void)core_free(witness.core);
 }
 
+static void fuzz_copy(const uint8_t *data, size_t n)
+{
+	static const struct hb_keys keys = {.n = 1, .id = {0x01020304}, .key = {{1, 2, 3}}};
+	static char text[WITNESS_COPY_MAX];
+	struct config_copy copy;
+
+	if (witness_decode_copy(data, n, &copy) >= 0 &&
+	    witness_decrypt_config(&copy, 7, &keys, text) >= 0)
+		assert(strlen(text) <= copy.n - WITNESS_COPY_OVERHEAD);
+}
+
 /* The input is a reply whose one seal is replaced by a valid one. */
 static void fuzz_reply(uint8_t *data, size_t n)
 {
@@ -121,6 +132,7 @@ static void fuzz_reply(uint8_t *data, size_t n)
 	struct sealed_snapshot sealed;
 	uint8_t key[DIGEST_BYTES], *seal;
 
+	fuzz_copy(data, n);
 	if (witness_decode_reply(data, n, &sealed) < 0)
 		return;
 	assert(sealed.data + sealed.n == data + n);
@@ -164,9 +176,12 @@ static void fuzz_ticket(uint8_t *data, size_t n)
 static void fuzz_state_file(uint8_t *data, size_t n)
 {
 	static struct witness_file file;
+	struct config_copy copies[WITNESS_COPIES];
 	struct witness witness = {.now = {USEC_PER_SEC}};
 
 	correct_checksum(data, n);
+	if (witness_copies_decode(data, n, copies) >= 0)
+		assert(copies[1].data + copies[1].n == data + n - 4);
 	if (witness_file_decode(data, n, &file) < 0 || !file.has_state)
 		return;
 	assert(file.sealed + file.n_sealed == data + n - 4);

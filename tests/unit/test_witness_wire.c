@@ -194,6 +194,86 @@ TEST(every_change_breaks_the_seal)
 	}
 }
 
+/* ---- copies of the configuration ---- */
+
+#define SAMPLE_VERSION ((struct config_version){.generation = 4, .hash = 0xbeef})
+#define SAMPLE_TEXT    "password = \"secret\";"
+
+static char decrypted[WITNESS_COPY_MAX];
+
+/* Returns the copy in static memory. */
+static struct config_copy encrypt_text(const char *text, struct hb_keys keys)
+{
+	static uint8_t bytes[WITNESS_COPY_MAX];
+	const struct config_plaintext plain = {SAMPLE_VERSION, text, {9}};
+	int n = witness_encrypt_config(&plain, CLUSTER_ID, &keys, bytes);
+
+	assert_true(n > 0);
+	return (struct config_copy){SAMPLE_VERSION, bytes, (size_t)n};
+}
+
+static int decrypt_copy(struct config_copy copy, uint64_t cluster_id, struct hb_keys keys)
+{
+	return witness_decrypt_config(&copy, cluster_id, &keys, decrypted);
+}
+
+TEST(copy_opens_only_with_its_key_cluster_and_version)
+{
+	const struct hb_keys keys = make_test_keys('a', 0);
+	const struct config_copy copy = encrypt_text(SAMPLE_TEXT, keys);
+	struct config_copy older = copy, other = copy;
+
+	assert_null(memmem(copy.data, copy.n, "secret", strlen("secret")));
+	assert_int_equal(decrypt_copy(copy, CLUSTER_ID, make_test_keys('b', 'a')), 0);
+	assert_string_equal(decrypted, SAMPLE_TEXT);
+	assert_int_equal(decrypt_copy(copy, CLUSTER_ID, make_test_keys('b', 0)), -EKEYREJECTED);
+	assert_int_equal(decrypt_copy(copy, CLUSTER_ID + 1, keys), -EBADMSG);
+	older.version.generation++;
+	other.version.hash++;
+	assert_int_equal(decrypt_copy(older, CLUSTER_ID, keys), -EBADMSG);
+	assert_int_equal(decrypt_copy(other, CLUSTER_ID, keys), -EBADMSG);
+}
+
+TEST(every_change_breaks_a_copy)
+{
+	const struct hb_keys keys = make_test_keys('a', 0);
+	const struct config_copy copy = encrypt_text(SAMPLE_TEXT, keys);
+	uint8_t *bytes = codec_unconst(copy.data);
+
+	for (size_t i = 0; i < copy.n; i++) {
+		assert_true(decrypt_copy((struct config_copy){copy.version, bytes, i}, CLUSTER_ID,
+					 keys) < 0);
+		bytes[i] ^= 1;
+		assert_true(decrypt_copy(copy, CLUSTER_ID, keys) < 0);
+		bytes[i] ^= 1;
+	}
+}
+
+TEST(longest_copy_fits_a_transfer_and_the_file)
+{
+	static char text[WITNESS_COPY_MAX];
+	static uint8_t file[WITNESS_COPIES_FILE_MAX];
+	static struct witness_transfer put;
+	const struct hb_keys keys = make_test_keys('a', 0);
+	struct config_copy copies[WITNESS_COPIES], read[WITNESS_COPIES];
+	int n;
+
+	memset(text, '#', WITNESS_COPY_MAX - WITNESS_COPY_OVERHEAD);
+	copies[0] = encrypt_text(text, keys);
+	witness_prepare_copy(HB_MESSAGE_CONFIG_PUT, 0, &copies[0], &put);
+	assert_int_equal(witness_decode_copy(put.data, put.size, &copies[1]), 0);
+	n = witness_copies_encode(copies, file);
+	assert_true(n > 0);
+	assert_int_equal(witness_copies_decode(file, (size_t)n, read), 0);
+	assert_int_equal(decrypt_copy(read[1], CLUSTER_ID, keys), 0);
+	assert_string_equal(decrypted, text);
+	assert_int_equal(witness_copies_decode(file, (size_t)n - 1, read), -EBADMSG);
+	text[strlen(text)] = '#';
+	assert_int_equal(witness_encrypt_config(&(struct config_plaintext){.text = text},
+						CLUSTER_ID, &keys, file),
+			 -EMSGSIZE);
+}
+
 /* ---- transfers ---- */
 
 static struct witness_transfer transfer;
@@ -528,6 +608,16 @@ TEST(fuzz_seeds_are_up_to_date)
 		   witness_encode_next_chunk(&transfer, &SMALL_LIMITS, &WITNESS_KEY, bytes));
 	check_seed("wire/witness-fetch", 0, bytes,
 		   witness_encode_fetch(0, &SMALL_LIMITS, &WITNESS_KEY, bytes));
+	check_seed("wire/witness-config-query", 0, bytes,
+		   witness_encode_config_query(0, &(struct hb_config_query){SAMPLE_VERSION, true},
+					       &SMALL_LIMITS, &WITNESS_KEY, bytes));
+	const struct config_copy copies[WITNESS_COPIES] = {encrypt_text(SAMPLE_TEXT, WITNESS_KEY)};
+
+	witness_prepare_copy(HB_MESSAGE_CONFIG_REPLY, 2, &copies[0], &transfer);
+	check_seed("witness/copy", 1, transfer.data, transfer.size);
+	static uint8_t file[WITNESS_COPIES_FILE_MAX];
+
+	check_seed("witness/copies", 3, file, (size_t)witness_copies_encode(copies, file));
 	check_seed("wire/witness-heartbeat", 0, bytes,
 		   witness_encode_heartbeat(&header, 1, &SMALL_LIMITS, &WITNESS_KEY, bytes));
 }

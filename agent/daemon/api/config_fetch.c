@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Fetches a configuration that the cluster agreed on while this node was down
- * (docs/design/operations.md, C2). The peers that have it are tried in turn, with exponential
- * backoff.
+ * (docs/design/operations.md, C2). The peers that have it and the witness (WT14) are tried in turn,
+ * with exponential backoff.
  */
 #include "agent/daemon/api/config_txn.h"
 
@@ -66,6 +66,63 @@ static void on_config_fetched(void *userdata, bool ok, const char *reply, size_t
 		back_off_fetching(txn);
 }
 
+/* ---- from the witness ---- */
+
+static void on_witness_text_checked(void *userdata, bool ok, const char *problems, size_t)
+{
+	struct config_txn *txn = userdata;
+	_cleanup_free_ struct config_report *report = calloc(1, sizeof *report);
+	_cleanup_free_ char *text = TAKE_PTR(txn->unchecked_text);
+	char errmsg[CONFIG_BRIEF_SIZE];
+
+	if (!ok || !report) {
+		on_config_fetched(txn, false, ok ? "out of memory" : problems, 0);
+		return;
+	}
+	config_report_add_lines(report, problems);
+	on_config_fetched(txn, !report->errors,
+			  report->errors ? config_report_first_error(report, errmsg) : text, 0);
+}
+
+void config_fetch_on_witness_reply(struct config_txn *txn, const struct hb_config_reply *reply)
+{
+	const struct config_version wanted = {txn->fetch_generation, txn->fetch_hash};
+
+	if (!txn->asked_witness || txn->fetching || !reply->text ||
+	    !config_version_equal(&wanted, &reply->version))
+		return;
+	_cleanup_free_ char *text = strdup(reply->text);
+	const struct worker_job job = {.queue = WORKER_QUEUE_DISK,
+				       .limit_us = CONFIG_CHECK_TIMEOUT_US,
+				       .args = {"check"},
+				       .text = text,
+				       .n = strlen(reply->text),
+				       .done = on_witness_text_checked,
+				       .userdata = txn};
+
+	txn->asked_witness = false;
+	if (!text || worker_submit_job(txn->files, &job) < 0) {
+		back_off_fetching(txn);
+		return;
+	}
+	txn->unchecked_text = TAKE_PTR(text);
+	txn->fetching = true;
+}
+
+/* Returns false if no witness is reachable. */
+static bool ask_witness(struct config_txn *txn, ha_time now)
+{
+	const struct hb_config_query query = {{txn->fetch_generation, txn->fetch_hash}, true};
+	struct core_peer_info info;
+	uint8_t witness = config_witness_find_reachable(txn, now, &info);
+
+	if (witness != NODE_NONE)
+		hb_udp_query_config(txn->lan, witness, &query);
+	return witness != NODE_NONE;
+}
+
+/* ---- from a peer ---- */
+
 /*
  * Returns the next reachable peer, in round-robin order, whose configuration differs from ours, or
  * NODE_NONE.
@@ -99,7 +156,10 @@ static void start_config_fetch(struct config_txn *txn, ha_time now)
 	};
 
 	txn->fetch_at = ha_time_add(now, CONFIG_FETCH_POLL_US);
-	if (from == NODE_NONE)
+	/* After a failure, the witness has every second turn. */
+	txn->asked_witness = (from == NODE_NONE || (txn->fetch_pause_us && !txn->asked_witness)) &&
+			     ask_witness(txn, now);
+	if (from == NODE_NONE || txn->asked_witness)
 		return;
 	txn->fetch_from = from;
 	job.args[2] = txn->ctx->config->nodes[from].name;
@@ -144,4 +204,10 @@ void config_fetch_if_outdated(struct config_txn *txn, ha_time now)
 	txn->fetch_hash = info.desired.config_hash;
 	txn->fetch_generation = info.desired.config_generation;
 	start_config_fetch(txn, now);
+}
+
+void config_fetch_check_soon(struct config_txn *txn)
+{
+	if (!txn->fetch_pause_us)
+		txn->fetch_at = HA_TIME_ZERO;
 }

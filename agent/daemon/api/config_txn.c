@@ -264,6 +264,7 @@ int config_txn_set_pending(struct config_txn *txn, const char *text, struct conf
 	txn->on_saved = on_saved;
 	txn->on_saved_userdata = userdata;
 	txn->pending_until = ha_time_add(clock_boottime(), CONFIG_TXN_PENDING_US);
+	config_witness_recheck(txn);
 	r = start_saving_pending(txn);
 	if (r < 0)
 		free_pending_config(txn);
@@ -414,6 +415,7 @@ void config_txn_complete(struct config_txn *txn, ha_time now)
 	txn->install_wall_us = txn->wall_us = clock_wall_us();
 	txn->install_due = true;
 	token_memory_update(&txn->tokens, txn->ctx->config, txn->files);
+	config_witness_recheck(txn);
 	write_active_config_file(txn, now);
 }
 
@@ -523,6 +525,7 @@ ha_time config_txn_deadline(const struct config_txn *txn)
 	ha_time at = txn->fetching ? HA_TIME_NEVER : txn->fetch_at;
 
 	at = ha_time_min(ha_time_min(at, txn->reexec_at), txn->file_check_at);
+	at = ha_time_min(at, txn->witness_copy.check_at);
 	if (txn->state == CONFIG_TXN_READY)
 		at = ha_time_min(at, txn->pending_until);
 	if (txn->due)
@@ -546,6 +549,7 @@ bool config_txn_run_timers(struct config_txn *txn, ha_time now)
 		write_active_config_file(txn, now);
 	check_file_for_edits(txn, now);
 	config_fetch_if_outdated(txn, now);
+	config_witness_run_timers(txn, now);
 	finish_own_removal(txn, now);
 	return ha_time_reached(txn->reexec_at, now);
 }
@@ -677,6 +681,7 @@ struct config_txn *config_txn_free(struct config_txn *txn)
 		return NULL;
 	free_pending_config(txn);
 	sd_event_source_disable_unref(txn->watch);
+	free(txn->unchecked_text);
 	free(txn->previous_text);
 	free(txn->text);
 	free(txn);

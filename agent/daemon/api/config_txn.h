@@ -18,6 +18,7 @@
 #include "agent/daemon/api/config_proposal.h"
 #include "agent/daemon/api/config_tokens.h"
 #include "agent/daemon/context.h"
+#include "include/hb.h"
 
 #include <limits.h>
 
@@ -37,11 +38,21 @@ enum config_txn_state { CONFIG_TXN_NONE, CONFIG_TXN_SAVING, CONFIG_TXN_READY };
  */
 typedef void (*config_txn_done_fn)(void *userdata, bool ok, const char *found);
 
+/* What this node knows about the witness's copy of the configuration (WT14). */
+struct witness_copy_state {
+	struct config_version version; /* the version that the witness should have */
+	uint64_t incarnation;	       /* the witness's */
+	ha_time check_at;	       /* when both are compared with the core's again */
+	ha_time ask_at;		       /* when the witness is asked whether it has that version */
+	uint64_t pause_us;
+};
+
 struct config_txn {
 	struct daemon_context *ctx;
 	struct worker_client *files;
 	const struct net *net;			/* the caller sets this after config_txn_new() */
 	const struct daemon_watchdog *watchdog; /* likewise */
+	struct hb_udp *lan;			/* likewise */
 	/* set by agent/daemon/loop.c: local groups would survive a hot restart (K16) */
 	bool survives_restart;
 
@@ -90,8 +101,12 @@ struct config_txn {
 
 	ha_time reexec_at; /* when the daemon restarts with the installed file */
 
+	struct witness_copy_state witness_copy;
+
 	/* Fetching from a peer. */
 	bool fetching;
+	bool asked_witness;   /* in the last attempt */
+	char *unchecked_text; /* from the witness, while the worker validates it */
 	uint8_t fetch_from;
 	uint64_t fetch_hash, fetch_generation, fetch_pause_us;
 	ha_time fetch_at;
@@ -185,5 +200,19 @@ void config_txn_report_problem(struct config_txn *txn, uint64_t generation, uint
  */
 #define CONFIG_FETCH_POLL_US USEC_PER_SEC
 void config_fetch_if_outdated(struct config_txn *txn, ha_time now);
+/* Ends the wait for the next poll, because the cluster record may name another configuration. */
+void config_fetch_check_soon(struct config_txn *txn);
+/* Validates and stages the text in a witness's reply, if it is the one that is being fetched. */
+void config_fetch_on_witness_reply(struct config_txn *txn, const struct hb_config_reply *reply);
+
+/* agent/daemon/api/config_witness.c: keeps the witness's copy of the configuration current. */
+void config_witness_run_timers(struct config_txn *txn, ha_time now);
+/* Has the copy checked at once, because the configuration or the cluster keys have changed. */
+void config_witness_recheck(struct config_txn *txn);
+void config_witness_on_reply(struct config_txn *txn, const struct hb_config_reply *reply,
+			     ha_time now);
+/* Returns the witness without the cluster key if its heartbeats arrive, or else NODE_NONE. */
+uint8_t config_witness_find_reachable(const struct config_txn *txn, ha_time now,
+				      struct core_peer_info *ret_info);
 
 #endif
