@@ -120,7 +120,8 @@ static void print_status(const json_t *status)
 		       "systemctl start holdfast-witness\n");
 	else if (n == 0)
 		printf("The witness on UDP port %lld has no cluster. To add one: holdfast join "
-		       "--witness\n",
+		       "--witness\nIf this witness was reinstalled, first run on a node of its "
+		       "cluster: holdfast node replace NAME\n",
 		       port);
 	else
 		printf("Witness on UDP port %lld: %zu of %zu clusters healthy\n", port,

@@ -119,6 +119,9 @@ static void collect_node_health(const struct request_context *req, uint8_t n,
 		.reachable = n == req->self || info.paths,
 		.agent_gone = info.daemon_gone,
 		.keeps_us_out = info.quarantines_us,
+		.n_fence_levels = config->n_fence_levels,
+		.lease_expired = info.down_confirmation == DOWN_LEASE_EXPIRED ||
+				 info.down_confirmation == DOWN_BY_ARBITER,
 		.receives_from = info.reachable_peers,
 		.connectivity = info.connectivity,
 		.lacks_lease = info.lacks_lease,
@@ -257,6 +260,7 @@ static void collect_group_health(const struct request_context *req, uint16_t g)
 	struct health_group *fact = &req->health->groups[g];
 
 	*fact = (struct health_group){.failover_manual = config->failover_manual,
+				      .needs_fencing = config_group_needs_fencing(req->config, g),
 				      .failover = {.node = NODE_NONE, .waits_for = UINT16_MAX}};
 	core_get_group_info(req->core, g, req->now, (struct core_group_info *)fact);
 	fact->wanted = fact->desired.target_state == TARGET_ONLINE;
@@ -727,6 +731,15 @@ static void collect_violations(const struct request_context *req)
 		req->health->groups[g].violation = config_find_violation(req->config, placement, g);
 }
 
+static bool has_missed_config(const struct request_context *req)
+{
+	struct core_cluster_info info;
+
+	core_get_cluster_info(req->core, req->now, &info);
+	return info.desired.config_hash && info.desired.config_hash != req->config->hash &&
+	       !info.config_replaced;
+}
+
 void health_input_collect(const struct request_context *req)
 {
 	struct health_input *facts = req->health;
@@ -749,6 +762,8 @@ void health_input_collect(const struct request_context *req)
 	collect_arbiter_health(req);
 	facts->takeover_fence = req->config->takeover == TAKEOVER_FENCE;
 	facts->fence_tie = config_fencing_breaks_tie(req->config);
+	facts->could_use_lease = config_could_take_over_by_lease(req->config);
+	facts->missed_config = has_missed_config(req);
 	facts->manual_mode = config_is_manual_mode(req->config);
 	for (uint8_t n = 0; n < facts->n_nodes; n++) {
 		collect_node_health(req, n, self);

@@ -480,10 +480,11 @@ static void describe_down_group(const struct health_input *input, const struct h
 	else if (g->state == GROUP_STOPPING)
 		health_format(text, "group %s is stopping and will start again", g->name);
 	else if (g->state == GROUP_STOP_FAILED)
-		health_format(text,
-			      "group %s did not stop%s%s%s and cannot start on another node "
-			      "until it has stopped",
-			      g->name, node ? " on " : "", node ?: "", failure);
+		health_format(
+			text,
+			"group %s did not stop%s%s%s and cannot start on another node "
+			"until it has stopped\nEnd what keeps it running, or reboot that node",
+			g->name, node ? " on " : "", node ?: "", failure);
 	else if (g->may_run_on < input->n_nodes)
 		health_describe_may_still_run(input, g->name, g->may_run_on, text);
 	else if (g->state == GROUP_UNKNOWN && node)
@@ -523,6 +524,8 @@ static void check_group_running(const struct health_input *input, const struct h
 		describe_down_group(input, g, text);
 		health_add_as(report, input->quorate ? level : HEALTH_HEALTHY, PROBLEM_GROUP_DOWN,
 			      g->name, "%s", text);
+		if (input->quorate && level == HEALTH_DOWN && !g->in_maintenance)
+			health_require_action(report);
 	}
 	report_failed_resource(g, report);
 	if (g->retry_us) /* Only the coordinator knows this time. */
@@ -1089,6 +1092,7 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 	health_check_storage(input, ret);
 	health_check_fencing(input, ret);
 	check_all_monitors(input, ret);
+	health_check_required_action(input, ret);
 	format_headline(input, ret);
 }
 

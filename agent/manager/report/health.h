@@ -151,7 +151,10 @@ struct health_node {
 	uint8_t fence_check;	/* An enum fence_check, combined over all members. */
 	uint8_t fence_state;	/* The enum fence_state of an operation that targets this node. */
 	uint8_t fence_executor; /* The node that executes that fence operation, or NODE_NONE. */
-	bool fence_pending;	/* No member has verified the node's fence devices yet (X16). */
+	uint8_t n_fence_levels;
+	/* The node is absent and its lease has expired, so waiting yields no better evidence. */
+	bool lease_expired;
+	bool fence_pending; /* No member has verified the node's fence devices yet (X16). */
 	/* The node still runs although a fence device confirmed it off (X21). */
 	bool fence_survived;
 	const char *fence_fault; /* Reason why a fencing level is not trusted, or NULL. */
@@ -183,6 +186,7 @@ struct health_group {
 	bool wanted;
 	uint8_t owner; /* The assigned node, or NODE_NONE. */
 	bool failover_manual;
+	bool needs_fencing; /* An expired lease is not enough for its takeover (Q8). */
 	struct group_prediction failover; /* Set only by health_input_predict_failovers(). */
 	node_mask allowed; /* Nodes that may run the group and have replicas of its volumes. */
 	/* Each node's message about its unmet prerequisite; NULL if unknown. */
@@ -292,6 +296,8 @@ struct health_input {
 	bool suspended;	   /* The cluster is in maintenance mode. */
 	/* Fencing is configured for takeovers, or as the tie-breaker. */
 	bool takeover_fence, fence_tie;
+	bool could_use_lease; /* The nodes and the tie-breaker would permit takeover by lease. */
+	bool missed_config;   /* This node lacks the agreed configuration (C2). */
 	bool manual_mode; /* Only an administrator can replace the node that has the vote (V18). */
 	/* State of the arbiters, which are the tie-breaker of a two-node cluster (A1). */
 	bool arbiter; /* At least one arbiter is configured. */
@@ -346,6 +352,8 @@ struct health_report {
 	bool all_working;	 /* All problems, if any, are due to settings. */
 	char text[HEALTH_TEXT_SIZE];
 	struct health_problem *problems;
+	/* The newest finding, and the first that keeps a service down until its remedy is run. */
+	struct health_problem newest, blocker;
 	size_t n_problems, n_reasons, n_omitted;
 	char reasons[HEALTH_REASONS_MAX][HEALTH_TEXT_SIZE];
 };
@@ -426,6 +434,13 @@ void health_add_problem(struct health_report *report, struct health_problem *p, 
 /* Reports a problem with the usual severity of its code. */
 #define health_add(report, code, ...) \
 	health_add_as(report, health_problem_types[code].severity, code, __VA_ARGS__)
+/* Notes that a service stays down until the remedy of the newest finding is run, if it has one. */
+void health_require_action(struct health_report *report);
+/* Like health_add(), followed by health_require_action(). */
+#define health_add_blocker(report, ...) \
+	(health_add(report, __VA_ARGS__), health_require_action(report))
+/* Reports that an administrator must act, if health_require_action() has found a reason. */
+void health_check_required_action(const struct health_input *input, struct health_report *report);
 void health_format(char text[HEALTH_TEXT_SIZE], const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 bool health_is_report_current(const struct health_input *input, uint8_t node);

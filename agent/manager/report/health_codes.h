@@ -3,6 +3,7 @@
  * PROBLEM(identifier, code, object type, usual severity, flags of struct problem_type). The codes
  * are a stable interface, and docs/problems.md explains each of them.
  */
+PROBLEM(ACTION_REQUIRED, "action-required", "cluster", DOWN)
 PROBLEM(NO_QUORUM, "no-quorum", "node", NO_QUORUM, .local = true)
 PROBLEM(LOCAL_NODE_STOPPED, "local-node-stopped", "node", NO_QUORUM, .local = true)
 PROBLEM(CLUSTER_STOPPED, "cluster-stopped", "cluster", DOWN)
@@ -46,6 +47,7 @@ PROBLEM(FENCING_PENDING, "fencing-pending", "node", DEGRADED)
 PROBLEM(FENCING_UNAVAILABLE, "fencing-unavailable", "node", DEGRADED)
 PROBLEM(FENCING_FAULT, "fencing-fault", "node", DEGRADED)
 PROBLEM(NO_FENCE_DEVICE, "no-fence-device", "node", LIMITED)
+PROBLEM(FAILOVER_NEEDS_FENCING, "failover-needs-fencing", "cluster", HEALTHY, .setting = true)
 PROBLEM(GROUP_DOWN, "group-down", "group", DOWN)
 PROBLEM(GROUP_STOPPED, "group-stopped", "group", MAINTENANCE)
 PROBLEM(GROUP_MAINTENANCE, "group-maintenance", "group", MAINTENANCE)

@@ -110,12 +110,15 @@ void health_describe_may_still_run(const struct health_input *input, const char 
 				   uint8_t node, char text[HEALTH_TEXT_SIZE])
 {
 	const struct health_node *n = &input->nodes[node];
+	/* The remedy must not disappear during each further attempt. */
+	bool has_no_device =
+		(input->takeover_fence || n->lease_expired) &&
+		(n->fence_check == FENCE_CHECK_NONE || n->fence_check == FENCE_CHECK_ERROR);
 
-	if (n->fence_state == FENCE_DELAYED || n->fence_state == FENCE_RUNNING)
+	if (!has_no_device && (n->fence_state == FENCE_DELAYED || n->fence_state == FENCE_RUNNING))
 		health_format(text, "group %s is down: node %s may still run it. %s is fencing %s",
 			      group, n->name, get_node_name(input, n->fence_executor), n->name);
-	else if (n->fence_state == FENCE_FAILED ||
-		 (input->takeover_fence && n->fence_check == FENCE_CHECK_NONE))
+	else if (has_no_device || n->fence_state == FENCE_FAILED)
 		health_format(text,
 			      "group %s is down: node %s may still run it and cannot be fenced\n"
 			      "Start %s, or make sure it is off and run: holdfast fence confirm "
@@ -146,6 +149,20 @@ void health_check_fence_operation(const struct health_input *input, const struct
 }
 
 /* ---- Fence devices ---- */
+
+/* Returns a group whose takeover waits for fencing although the takeover mode is "lease" (Q8). */
+static const struct health_group *find_group_needing_fencing(const struct health_input *input)
+{
+	for (uint16_t g = 0; g < input->n_groups; g++)
+		if (input->groups[g].needs_fencing)
+			return &input->groups[g];
+	return NULL;
+}
+
+static bool relies_on_fencing(const struct health_input *input)
+{
+	return input->takeover_fence || find_group_needing_fencing(input);
+}
 
 bool health_is_fenceable(const struct health_node *n)
 {
@@ -178,7 +195,7 @@ static void check_fence_devices(const struct health_input *input, const struct h
 	else if (n->fence_fault)
 		health_add(report, PROBLEM_FENCING_UNAVAILABLE, n->name,
 			   "node %s cannot be fenced: %.200s", n->name, n->fence_fault);
-	else if (n->fence_pending && n->member && input->takeover_fence)
+	else if (n->fence_pending && n->member && relies_on_fencing(input))
 		health_add(report, PROBLEM_FENCING_UNAVAILABLE, n->name,
 			   "node %s cannot be fenced until its fencing devices are verified\n"
 			   "Check: holdfast fence status %s",
@@ -195,11 +212,38 @@ static void check_fence_devices(const struct health_input *input, const struct h
 			   n->name, n->name);
 }
 
+static bool has_host_with_one_level(const struct health_input *input)
+{
+	for (uint8_t n = 0; n < input->n_nodes; n++)
+		if (input->nodes[n].hosts && input->nodes[n].n_fence_levels == 1)
+			return true;
+	return false;
+}
+
+/* A BMC loses power together with its node, and silence is no evidence (X7a). */
+static void check_cost_of_fencing(const struct health_input *input, struct health_report *report)
+{
+	const struct health_group *g = find_group_needing_fencing(input);
+	const char *remedy = "To avoid that, add a second fencing level, such as a PDU";
+
+	if (!relies_on_fencing(input) || !has_host_with_one_level(input) || !input->n_groups)
+		return;
+	if (input->could_use_lease)
+		remedy = g ? "To avoid that on physical machines: "
+			     "holdfast set cluster watchdog=true"
+			   : "To avoid that on physical machines: "
+			     "holdfast set cluster takeover=lease";
+	health_add(report, PROBLEM_FAILOVER_NEEDS_FENCING, "",
+		   "%s%s waits for fencing: if a node loses power together with its fencing "
+		   "device, you must confirm that it is off\n%s",
+		   g ? "the failover of group " : "each failover", g ? g->name : "", remedy);
+}
+
 static void check_stopped_node_is_confirmed(const struct health_input *input,
 					    const struct health_node *n,
 					    struct health_report *report)
 {
-	if (n->blind_agent && n->hosts && n->member && input->takeover_fence)
+	if (n->blind_agent && n->hosts && n->member && relies_on_fencing(input))
 		health_add(report, PROBLEM_NO_FENCE_DEVICE, n->name,
 			   "if node %s is switched off, its groups stay down until you run "
 			   "'holdfast fence confirm %s': %.100s also reads off for a machine that "
@@ -215,6 +259,7 @@ void health_check_fencing(const struct health_input *input, struct health_report
 		check_fence_devices(input, &input->nodes[n], report);
 		check_stopped_node_is_confirmed(input, &input->nodes[n], report);
 	}
+	check_cost_of_fencing(input, report);
 }
 
 /* ---- Even splits ---- */
@@ -242,6 +287,7 @@ static void check_never_seen_nodes(const struct health_input *input, struct heal
 				   "holdfastd started, and no groups start without it\n"
 				   "Start %s, or if it is off, run: holdfast fence confirm %s",
 				   n->name, n->name, n->name);
+		health_require_action(report);
 		return;
 	}
 }
@@ -403,6 +449,31 @@ static void check_absent_voters(const struct health_input *input, struct health_
 		   health_format_node_names(input, absent, names),
 		   node_mask_count(absent) > 1 ? "they are all" : "it is",
 		   input->nodes[input->self].hosts ? "this node" : "a node that can run groups");
+	health_require_action(report);
+}
+
+/* A witness forms no view with a node that has missed a change of the objects (WT8, WT14). */
+static void check_missed_config(const struct health_input *input, struct health_report *report)
+{
+	const struct health_node *witness = NULL;
+
+	for (uint8_t n = 0; n < input->n_nodes; n++) {
+		if (n == input->self || !input->nodes[n].reachable)
+			continue;
+		if (!input->nodes[n].keyless)
+			return;
+		witness = &input->nodes[n];
+	}
+	if (!input->missed_config || input->quorate || input->elsewhere || !witness)
+		return;
+	health_add_as(report, HEALTH_NO_QUORUM, PROBLEM_CONFIG_DIFFERS,
+		      input->nodes[input->self].name,
+		      "this node has missed a change of the configuration, and witness %s has not "
+		      "supplied it\nStart another node. If all are powered off, run "
+		      "'systemctl stop holdfast-witness' on %s, and "
+		      "on this node: holdfast cluster force-quorum",
+		      witness->name, witness->name);
+	health_require_action(report);
 }
 
 void health_check_quorum(const struct health_input *input, struct health_report *report)
@@ -429,6 +500,9 @@ void health_check_quorum(const struct health_input *input, struct health_report 
 	} else {
 		describe_no_quorum(input, text);
 		health_add(report, PROBLEM_NO_QUORUM, self, "%s", text);
+		if (input->awaited)
+			health_require_action(report);
+		check_missed_config(input, report);
 		check_absent_voters(input, report);
 	}
 	/* A node that has forgotten its votes must not vote until it has caught up (P7). */
@@ -564,6 +638,17 @@ static void describe_unreachable_node(const struct health_input *input, const st
 				      : "is unreachable");
 }
 
+/* Returns the members that do not receive the node's heartbeats, unless all or none of them do. */
+static node_mask find_members_missing_node(const struct health_input *input, uint8_t node)
+{
+	node_mask missing = 0;
+
+	for (uint8_t m = 0; m < input->n_nodes; m++)
+		if (input->nodes[m].member && !node_mask_has(input->nodes[m].receives_from, node))
+			missing |= node_bit(m);
+	return missing == input->view.members ? 0 : missing;
+}
+
 /*
  * Explains why a keyless witness is not a member, where the advice differs from that for a node.
  * Returns false if it does not differ.
@@ -572,6 +657,8 @@ static bool describe_absent_witness(const struct health_input *input, uint8_t no
 				    char text[HEALTH_TEXT_SIZE])
 {
 	const struct health_node *n = &input->nodes[node];
+	node_mask missing = find_members_missing_node(input, node);
+	char names[HEALTH_NAMES_SIZE];
 
 	if (n->state == PEER_MISMATCH || (n->reachable && n->config_differs && input->quorate))
 		health_format(text,
@@ -586,8 +673,9 @@ static bool describe_absent_witness(const struct health_input *input, uint8_t no
 	else if (n->state == PEER_LEFT)
 		health_format(text,
 			      "witness %s has stopped cleanly\n"
-			      "To start it there: systemctl start holdfast-witness",
-			      n->name);
+			      "To start it there: systemctl start holdfast-witness. If it was "
+			      "reinstalled: holdfast node replace %s",
+			      n->name, n->name);
 	else if (n->reachable && n->state == PEER_QUARANTINED)
 		health_format(text,
 			      "witness %s is up, but this node does not count its vote for now\n"
@@ -616,11 +704,17 @@ static bool describe_absent_witness(const struct health_input *input, uint8_t no
 			      "witness %s is up, but holdfast-witness is not listening on port "
 			      "%u\nTo start it there: systemctl start holdfast-witness",
 			      n->name, n->witness_port);
-	else
+	else if (missing)
 		health_format(text,
-			      "witness %s is unreachable\nCheck that holdfast-witness serves this "
-			      "cluster there, and that UDP port %u is open",
-			      n->name, n->witness_port);
+			      "witness %s is up, but its heartbeats do not reach %s\n"
+			      "Check the network of %s",
+			      n->name, health_format_node_names(input, missing, names), names);
+	else
+		health_format(
+			text,
+			"witness %s is unreachable\nCheck that holdfast-witness runs there, and "
+			"that UDP port %u is open. If it was reinstalled: holdfast node replace %s",
+			n->name, n->witness_port, n->name);
 	return true;
 }
 
@@ -878,6 +972,26 @@ static node_mask get_peers_with_link_down(const struct health_input *input, uint
 	return others;
 }
 
+/* Two nodes cannot tell whose port on the clients' network has failed, so no group moves (A28). */
+static void suggest_move_from_link(const struct health_input *input, uint8_t link, node_mask ends,
+				   char text[HEALTH_TEXT_SIZE])
+{
+	*text = '\0';
+	for (uint16_t i = 0; i < input->n_groups && node_mask_count(ends) == 2; i++) {
+		const struct health_group *g = &input->groups[i];
+
+		if (g->client_links >> link & 1 && g->state == GROUP_ONLINE &&
+		    g->owner < input->n_nodes && node_mask_has(ends, g->owner) &&
+		    input->nodes[g->owner].reachable) {
+			health_format(
+				text,
+				"\nIf clients cannot reach group %s, run: holdfast group move %s",
+				g->name, g->name);
+			return;
+		}
+	}
+}
+
 /*
  * Reports the nodes between which `link` is down. A broken cable or interface is reported once for
  * its node, rather than once for each peer.
@@ -886,6 +1000,7 @@ static void check_link_down(const struct health_input *input, uint8_t link,
 			    struct health_report *report)
 {
 	char names[HEALTH_NAMES_SIZE], number[] = {(char)('1' + link), '\0'};
+	char remedy[HEALTH_TEXT_SIZE];
 	node_mask reported = 0;
 
 	for (;;) {
@@ -905,9 +1020,11 @@ static void check_link_down(const struct health_input *input, uint8_t link,
 		}
 		if (worst == NODE_NONE)
 			return;
-		health_add(report, PROBLEM_LINK_FAULT, number, "link %u between %s and %s is down",
-			   link + 1U, input->nodes[worst].name,
-			   health_format_node_names(input, most, names));
+		suggest_move_from_link(input, link, most | node_bit(worst), remedy);
+		health_add(report, PROBLEM_LINK_FAULT, number,
+			   "link %u between %s and %s is down%s", link + 1U,
+			   input->nodes[worst].name, health_format_node_names(input, most, names),
+			   remedy);
 		reported |= node_bit(worst);
 	}
 }

@@ -47,6 +47,7 @@ void health_add_problem(struct health_report *report, struct health_problem *p, 
 		*separator = '\0';
 		health_format(p->remedy, "%s", separator + 1);
 	}
+	report->newest = *p;
 	if (report->problems)
 		store_problem(report, p);
 	if (p->severity > report->level)
@@ -59,6 +60,33 @@ void health_add_problem(struct health_report *report, struct health_problem *p, 
 	else
 		health_format(report->reasons[HEALTH_REASONS_MAX - 1], "and %zu more reasons",
 			      ++report->n_omitted + 1);
+}
+
+void health_require_action(struct health_report *report)
+{
+	if (!*report->blocker.remedy)
+		report->blocker = report->newest;
+}
+
+/* The record repeats the cause and the remedy, because an alert carries only one record. */
+void health_check_required_action(const struct health_input *input, struct health_report *report)
+{
+	struct health_problem p = {.code = PROBLEM_ACTION_REQUIRED,
+				   .severity = input->quorate ? HEALTH_DOWN : HEALTH_NO_QUORUM};
+	const char *demand =
+		input->quorate ? "an administrator must act"
+			       : "unless other nodes run the groups, an administrator must act";
+
+	if (!*report->blocker.remedy)
+		return;
+	if (p.severity > report->level)
+		p.severity = report->level;
+	health_format(p.message, "%s: %s", demand, report->blocker.message);
+	health_format(p.remedy, "%s", report->blocker.remedy);
+	if (report->problems)
+		store_problem(report, &p);
+	if (report->n_reasons < HEALTH_REASONS_MAX)
+		health_format(report->reasons[report->n_reasons++], "%s", demand);
 }
 
 /* Returns the group to which the problem's object belongs, or UINT16_MAX. */

@@ -167,12 +167,13 @@ static void report_unusable_newest_data(const struct health_input *input,
 	char remedy[2 * NAME_SIZE + 128] = "";
 
 	if (volume->database && volume->on[node].replica_state == REPLICA_OUTDATED) {
-		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
-			   "database %s: the data on %s was replaced, for example by a restore\n"
-			   "To use that data, run: holdfast postgres promote %s %s "
-			   "--accept-data-loss",
-			   volume->name, input->nodes[node].name, volume->name,
-			   input->nodes[node].name);
+		health_add_blocker(
+			report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			"database %s: the data on %s was replaced, for example by a restore\n"
+			"To use that data, run: holdfast postgres promote %s %s "
+			"--accept-data-loss",
+			volume->name, input->nodes[node].name, volume->name,
+			input->nodes[node].name);
 		return;
 	}
 	if (!volume->database && !problem && volume->on[node].replica_state <= REPLICA_NONE) {
@@ -187,10 +188,10 @@ static void report_unusable_newest_data(const struct health_input *input,
 			       "--accept-data-loss",
 			       get_cli_command_name(volume), volume->name,
 			       input->nodes[other].name);
-	health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
-		   "%s %s: the newest data is on %s and cannot be used%s%s%s",
-		   health_volume_type_name(volume), volume->name, input->nodes[node].name,
-		   problem ? ": " : "", problem ? problem : "", remedy);
+	health_add_blocker(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			   "%s %s: the newest data is on %s and cannot be used%s%s%s",
+			   health_volume_type_name(volume), volume->name, input->nodes[node].name,
+			   problem ? ": " : "", problem ? problem : "", remedy);
 }
 
 /*
@@ -206,23 +207,24 @@ static void report_stale_replica(const struct health_input *input,
 
 	(void)health_format_node_names(input, newest, names);
 	if (half && volume->database) { /* PostgreSQL cannot start on a partial replica. */
-		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
-			   "database %s: the replica on %s is incomplete\nStart %s, or, if "
-			   "that is impossible, restore a backup: man holdfast-postgres",
-			   volume->name, input->nodes[node].name, names);
+		health_add_blocker(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+				   "database %s: the replica on %s is incomplete\nStart %s, or, if "
+				   "that is impossible, restore a backup: man holdfast-postgres",
+				   volume->name, input->nodes[node].name, names);
 		return;
 	}
-	health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
-		   "%s %s: the replica on %s %s%s%s, %s %s newer data\nStart %s, or, if that "
-		   "is impossible: holdfast %s promote %s %s --accept-data-loss",
-		   health_volume_type_name(volume), volume->name, input->nodes[node].name,
-		   half			 ? "is incomplete"
-		   : volume->maybe_stale ? "may be stale"
-					 : "is stale",
-		   volume->stale_us ? " for " : "",
-		   volume->stale_us ? format_time_span(since, volume->stale_us) : "", names,
-		   volume->maybe_stale ? "may have" : "has", names, get_cli_command_name(volume),
-		   volume->name, input->nodes[node].name);
+	health_add_blocker(
+		report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+		"%s %s: the replica on %s %s%s%s, %s %s newer data\nStart %s, or, if that "
+		"is impossible: holdfast %s promote %s %s --accept-data-loss",
+		health_volume_type_name(volume), volume->name, input->nodes[node].name,
+		half		      ? "is incomplete"
+		: volume->maybe_stale ? "may be stale"
+				      : "is stale",
+		volume->stale_us ? " for " : "",
+		volume->stale_us ? format_time_span(since, volume->stale_us) : "", names,
+		volume->maybe_stale ? "may have" : "has", names, get_cli_command_name(volume),
+		volume->name, input->nodes[node].name);
 }
 
 /*
@@ -263,11 +265,12 @@ static bool report_positions_to_choose_from(const struct health_input *input,
 		return false;
 	(void)health_format_wal_position(volume->on[best].database.position, position);
 	if (known == volume->replicas)
-		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
-			   "database %s: it is unknown which replica has all commits\n"
-			   "For their WAL positions: holdfast postgres list. To use the most "
-			   "advanced one: holdfast postgres promote %s %s --accept-data-loss",
-			   volume->name, volume->name, input->nodes[best].name);
+		health_add_blocker(
+			report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			"database %s: it is unknown which replica has all commits\n"
+			"For their WAL positions: holdfast postgres list. To use the most "
+			"advanced one: holdfast postgres promote %s %s --accept-data-loss",
+			volume->name, volume->name, input->nodes[best].name);
 	else
 		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
 			   "database %s: it is unknown which replica has all commits. The WAL of "
@@ -299,14 +302,15 @@ static bool report_refused_promotion(const struct health_input *input,
 		return false;
 	if (missing)
 		(void)health_format_node_names(input, missing, names);
-	health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
-		   "database %s is not promoted: its most advanced replica, on %s, %s "
-		   "acknowledged commits\n"
-		   "%s%s, or accept the loss: holdfast postgres promote %s %s --accept-data-loss",
-		   volume->name, input->nodes[node].name,
-		   log_position_before(best, needed) ? "lacks" : "may lack",
-		   missing ? "Start or repair " : "Restore the missing WAL", names, volume->name,
-		   input->nodes[node].name);
+	health_add_blocker(
+		report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+		"database %s is not promoted: its most advanced replica, on %s, %s "
+		"acknowledged commits\n"
+		"%s%s, or accept the loss: holdfast postgres promote %s %s --accept-data-loss",
+		volume->name, input->nodes[node].name,
+		log_position_before(best, needed) ? "lacks" : "may lack",
+		missing ? "Start or repair " : "Restore the missing WAL", names, volume->name,
+		input->nodes[node].name);
 	return true;
 }
 
@@ -418,17 +422,19 @@ static bool report_rolled_back_replicas(const struct health_input *input,
 			   "In that case, run: holdfast volume heal %s --keep NODE",
 			   volume->name, names, other, volume->name);
 	else if ((others & volume->desired.up_to_date) && !(input->quorate && volume->maybe_stale))
-		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
-			   "volume %s: the disk of %s was rolled back and may lack acknowledged "
-			   "writes\nStart %s, or, if that is impossible: holdfast volume "
-			   "promote %s %s --accept-data-loss",
-			   volume->name, names, other, volume->name, names);
+		health_add_blocker(
+			report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			"volume %s: the disk of %s was rolled back and may lack acknowledged "
+			"writes\nStart %s, or, if that is impossible: holdfast volume "
+			"promote %s %s --accept-data-loss",
+			volume->name, names, other, volume->name, names);
 	else
-		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
-			   "volume %s: the disk of %s was rolled back, and no replica is known "
-			   "to have all acknowledged writes\n"
-			   "Choose a replica: holdfast volume promote %s NODE --accept-data-loss",
-			   volume->name, names, volume->name);
+		health_add_blocker(
+			report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			"volume %s: the disk of %s was rolled back, and no replica is known "
+			"to have all acknowledged writes\n"
+			"Choose a replica: holdfast volume promote %s NODE --accept-data-loss",
+			volume->name, names, volume->name);
 	return true;
 }
 
@@ -547,10 +553,10 @@ static bool check_database_initialized(const struct health_volume *volume,
 		return false;
 	if (!health_is_new_database(volume))
 		return true;
-	health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
-		   "database %s has no data yet\n"
-		   "Run on the node that has the initial data: holdfast postgres create %s",
-		   volume->name, volume->name);
+	health_add_blocker(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			   "database %s has no data yet\n"
+			   "Run on the node that has the initial data: holdfast postgres create %s",
+			   volume->name, volume->name);
 	return false;
 }
 
@@ -565,22 +571,23 @@ static bool report_missing_primary(const struct health_input *input,
 		if (volume->on[n].database.primary)
 			return false;
 	if (g->in_maintenance) {
-		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
-			   "database %s has no primary, and none is promoted in maintenance "
-			   "mode. A server that is started by hand is read-only\n"
-			   "To get a primary, end maintenance mode",
-			   volume->name);
+		health_add_blocker(
+			report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			"database %s has no primary, and none is promoted in maintenance "
+			"mode. A server that is started by hand is read-only\n"
+			"To get a primary, end maintenance mode",
+			volume->name);
 		return true;
 	}
 	if (!g->blocked || !volume->up_to_date || (volume->up_to_date & ~volume->out_of_service))
 		return false;
 	n = node_mask_first(volume->up_to_date);
-	health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
-		   "database %s has no primary: only a node that is out of service has all "
-		   "commits\nTo use it: holdfast %s %s",
-		   volume->name,
-		   input->nodes[n].standby ? "node unstandby" : "maintenance off --node",
-		   input->nodes[n].name);
+	health_add_blocker(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			   "database %s has no primary: only a node that is out of service has all "
+			   "commits\nTo use it: holdfast %s %s",
+			   volume->name,
+			   input->nodes[n].standby ? "node unstandby" : "maintenance off --node",
+			   input->nodes[n].name);
 	return true;
 }
 
@@ -607,11 +614,12 @@ void health_check_volume(const struct health_input *input, const struct health_v
 			   "afterwards",
 			   volume->name, volume->restore_snapshot);
 	if (volume->lacks_standby)
-		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
-			   "commits in database %s are blocked until a standby is available, "
-			   "because synchronous_strict is set\n"
-			   "Start a standby, or turn that setting off",
-			   volume->name);
+		health_add_blocker(
+			report, PROBLEM_DATA_UNAVAILABLE, volume->name,
+			"commits in database %s are blocked until a standby is available, "
+			"because synchronous_strict is set\n"
+			"Start a standby, or turn that setting off",
+			volume->name);
 	else if (volume->frozen)
 		health_add(report, PROBLEM_DATA_UNAVAILABLE, volume->name,
 			   "writes to %s %s are blocked: a replica has just been lost, and the "
