@@ -67,7 +67,10 @@ check-rhel9 check-arm64 check-big-endian: check-%:
 
 $(B)/test/ocf-sim: $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/ocf/*.c)) $(call lib,agent/drivers/ocf lib/varlink lib/util)
 	$(call own_link,$(call pkg,--libs jansson))
-check-sim: $(B)/bin/holdfast-sim $(B)/test/ocf-sim $(TEST_LIBS) ## cluster simulation and its mutants
+$(B)/test/protection-matrix: $(patsubst %.c,$(B)/obj/%.o,$(filter-out tests/sim/main.c,$(wildcard tests/sim/*.c tests/sim/matrix/*.c)) agent/drivers/postgres/primary.c) \
+  $(call lib,$(MANAGER) $(addprefix lib/,collect net proc site status store util varlink) $(CONFIG) $(HB) $(CORE))
+	$(call link,$(EXPAT_LIBS))
+check-sim: $(B)/bin/holdfast-sim $(B)/test/ocf-sim $(B)/test/protection-matrix $(TEST_LIBS) ## cluster simulation and its mutants
 	$(needs) check
 	$(call pytest,-n auto tests/sim)
 sim: $(B)/bin/holdfast-sim ## longer simulation: make sim RUNS=1000000 [SEED=1]
@@ -188,7 +191,7 @@ $(PROGRAMS): $(B)/obj/tests/sanitizers/options.o
 # gcc's shared libubsan ignores log_path if libasan is loaded too.
 ALL_LDFLAGS += $(if $(findstring clang,$(CC)),,-static-libasan -static-libubsan)
 endif
-build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim $(B)/test/ocf-sim
+build-tests: $(PROGRAMS) $(UNIT_TESTS) $(FUZZ_REPLAY) $(FENCE_TESTS) $(B)/bin/holdfast-sim $(B)/test/ocf-sim $(B)/test/protection-matrix
 build-tests: $(COMPAT_TESTS) $(B)/test/witness-pairs
 
 .PHONY: state-schema

@@ -31,7 +31,7 @@ void sim_arbiter_init(struct world *w)
 	w->arbiter.isolated_since[0] = w->arbiter.isolated_since[1] = NEVER;
 	for (unsigned int g = 0; g < ARBITER_GROUPS_MAX; g++)
 		w->arbiter.both_since[g] = w->arbiter.none_since[g] = NEVER;
-	for (uint8_t n = 0; w->s->arbiter && n < PAIR_SIZE; n++)
+	for (uint8_t n = 0; (w->s->arbiter || w->s->config.pings_arbiter) && n < PAIR_SIZE; n++)
 		world_schedule_event(w, w->s->boot_us[n],
 				     (struct sim_event){.type = SIM_EVENT_ARBITER, .node = n});
 }
@@ -404,11 +404,13 @@ static void check_isolated_node_stops(struct world *w, const struct node *n)
 	 * The peer's kernel keeps granting the lease even if the peer's daemon is not running (K8).
 	 */
 	bool peer_grants = (other->core && !node_is_stalled(other)) || (w->s->probes && other->up);
-	bool together = peer_grants && !w->net.cut[0][1][0] && !w->net.cut[1][0][0];
+	bool together = false;
 	uint64_t *since = &w->arbiter.isolated_since[n->id];
 	uint64_t bound = max_double_owner_us(w->s) + w->s->config.timeout_us +
 			 (w->s->probes ? w->s->config.stall_timeout_us : 0);
 
+	for (unsigned int k = 0; k < w->s->config.n_links; k++)
+		together |= peer_grants && !w->net.cut[0][1][k] && !w->net.cut[1][0][k];
 	if (!w->arbiter.cut_arbiter[n->id] || together)
 		*since = NEVER;
 	else if (*since == NEVER)

@@ -35,6 +35,16 @@ void client_link_report_state(struct world *w, struct node *n)
 	}
 }
 
+void client_link_report_shared_links(struct world *w, struct node *n)
+{
+	for (uint16_t g = 0; w->s->shared_links && g < n->config.n_groups; g++)
+		if (group_has_address(&n->config, g) && !sim_is_witness(w, n->id))
+			node_post_event(
+				w, n,
+				&(struct core_event){.type = CORE_EVENT_CLIENT_LINKS,
+						     .client_links = {g, w->s->shared_links}});
+}
+
 void client_link_apply_fault(struct world *w, node_mask nodes, int delta)
 {
 	unsigned int i;
@@ -85,6 +95,7 @@ void schedule_add_client_link_faults(struct schedule *s)
 	uint64_t t = s->config.timeout_us;
 
 	s->client_links = true;
+	s->shared_links = s->config.n_links > 1 && s->seed % 2;
 	s->client_link_down = rng_chance(&rng, 500) ? gen_affected_nodes(s, &rng) : 0;
 	for (unsigned int i = 0; i < n && s->n_faults < FAULTS_MAX; i++)
 		s->faults[s->n_faults++] =

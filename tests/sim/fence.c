@@ -67,6 +67,8 @@ static void free_op_if_finished(struct sim_fence_op *o)
 
 static void schedule_boot(struct world *w, uint8_t node, uint64_t us)
 {
+	if (w->s->unattended && w->node[node].unpowered)
+		return;
 	world_schedule_event(w, w->now + us,
 			     (struct sim_event){.type = SIM_EVENT_BOOT, .node = node});
 }
@@ -291,7 +293,8 @@ static void power_off_target(struct world *w, const struct sim_fence_op *o)
 		if (current_device_kind(w, &op_fence_level(w, o)->device[d]) == DEVICE_FLIPS_ON)
 			schedule_boot(w, o->target, rng_range_log(&by->rng, t / 20, 4 * t));
 	/* An administrator eventually powers the node on again. */
-	schedule_boot(w, o->target, rng_range_log(&by->rng, 4 * t, 60 * t));
+	if (!w->s->unattended)
+		schedule_boot(w, o->target, rng_range_log(&by->rng, 4 * t, 60 * t));
 }
 
 static void power_on_target(struct world *w, const struct sim_fence_op *o)

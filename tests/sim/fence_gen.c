@@ -337,6 +337,8 @@ void schedule_add_fencing(struct schedule *s, bool focused)
 
 	if (focused)
 		c->takeover = rng_chance(&rng, 800) ? TAKEOVER_FENCE : TAKEOVER_LEASE;
+	if (s->fenced_groups)
+		c->takeover = TAKEOVER_LEASE;
 	if (c->n_nodes > SIM_FENCED_NODES ||
 	    (!focused && !rng_chance(&rng, c->takeover == TAKEOVER_FENCE ? 600 : 50) &&
 	     !s->takeover_changes))

@@ -2,7 +2,8 @@
 /*
  * Checks the fencing rules against the simulator's ground truth:
  *
- * Q    With takeover = fence, no group is placed while a node outside the view may run it:
+ * Q    With takeover = fence, and for a group that needs fencing (Q8), no group is placed while
+ *      a node outside the view may run it:
  *      that is, while the node's incarnation has installed a view, runs a resource or has a
  *      lease, and has not been reported as fenced or departed. The exception is a node whose
  *      lease comes from a newer view that the coordinator does not know yet; the down
@@ -335,14 +336,16 @@ void sim_fence_check_placement(struct world *w, const struct node *n, const stru
 {
 	struct core_self_info self;
 
-	if (!sim_may_require_fencing(w) || e->node >= w->n_nodes)
+	if (e->node >= w->n_nodes ||
+	    (!sim_may_require_fencing(w) && !n->config.groups[e->group].needs_fencing))
 		return;
 	query_self_info(w, n, &self);
 	if (self.view.epoch != e->epoch) /* the view was lost in the same step */
 		self.view = n->view;
 	for (unsigned int i = 0; i < w->n_nodes; i++)
 		if ((n->config.takeover == TAKEOVER_FENCE ||
-		     w->node[i].config.takeover == TAKEOVER_FENCE) &&
+		     w->node[i].config.takeover == TAKEOVER_FENCE ||
+		     n->config.groups[e->group].needs_fencing) &&
 		    !node_mask_has(self.view.members, i) && w->s->config.nodes[i].hosts &&
 		    w->fencing.last_in_view[i] > w->fencing.confirmed_down[i] &&
 		    !is_node_idle_without_lease(w, &w->node[i]) &&

@@ -28,6 +28,7 @@ static const char usage[] =
 	"  --no-kernel      nobody has the BPF datapath\n"
 	"  --fence          only clusters with devices to switch nodes off\n"
 	"  --storage        with --fence: the devices cut off storage, and the node keeps running\n"
+	"  --fenced-groups  with --fence: takeover by lease, but programs wait for fencing (Q8)\n"
 	"  --lying          with --fence: some devices are connected to something else\n"
 	"  --enabled        programs also run since the boot of each node, as systemd starts them\n"
 	"  --by-hand        an administrator starts and stops programs in maintenance mode\n"
@@ -122,6 +123,7 @@ enum {
 	OPTION_KERNEL,
 	OPTION_NO_KERNEL,
 	OPTION_FENCE,
+	OPTION_FENCED_GROUPS,
 	OPTION_LYING,
 	OPTION_STORAGE,
 	OPTION_ENABLED,
@@ -168,6 +170,7 @@ static const struct option long_options[] = {
 	{"kernel", no_argument, NULL, OPTION_KERNEL},
 	{"no-kernel", no_argument, NULL, OPTION_NO_KERNEL},
 	{"fence", no_argument, NULL, OPTION_FENCE},
+	{"fenced-groups", no_argument, NULL, OPTION_FENCED_GROUPS},
 	{"lying", no_argument, NULL, OPTION_LYING},
 	{"storage", no_argument, NULL, OPTION_STORAGE},
 	{"enabled", no_argument, NULL, OPTION_ENABLED},
@@ -223,6 +226,7 @@ static bool *flag_for_option(struct options *o, int option)
 	       : option == OPTION_OFFLOAD	? &o->schedule.offload
 	       : option == OPTION_DEPARTURES	? &o->schedule.departures
 	       : option == OPTION_MANUAL	? &o->schedule.manual_mode
+	       : option == OPTION_FENCED_GROUPS ? &o->schedule.fenced_groups
 	       : option == OPTION_LYING		? &o->schedule.miswired
 	       : option == OPTION_STORAGE	? &o->schedule.storage_fencing
 	       : option == OPTION_MARGINS	? &o->schedule.margins

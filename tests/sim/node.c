@@ -330,6 +330,7 @@ void node_boot(struct world *w, struct node *n)
 		ops_abandon_pending_config(w, n);
 	if (w->s->started_at_boot || w->s->by_hand)
 		sim_resource_probe_unmanaged(w, n, orphans, !powered && w->s->started_at_boot);
+	client_link_report_shared_links(w, n);
 	if (n->client_link_faults)
 		client_link_report_state(w, n);
 	sim_system_disk_report(w, n);

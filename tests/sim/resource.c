@@ -470,6 +470,10 @@ bool sim_resource_is_serving(const struct world *w, const struct node *n, unsign
 {
 	if (!n->up || n->paused || !n->resource[resource].running)
 		return false;
+	/* Neither a pause nor a late stop excuses a group that needs fencing (Q8). */
+	if (n->config.groups[n->config.resources[resource].group].needs_fencing)
+		return (!n->config.resources[resource].address && !w->s->isolated) ||
+		       node_has_valid_lease(w, n);
 	if (n->config.resources[resource].address)
 		return !is_in_post_pause_exemption(w, n) && node_has_valid_lease(w, n);
 	/* An isolated process may keep running, but cannot communicate without a lease (K18). */
@@ -558,7 +562,8 @@ void sim_watchdog_on_timer(struct world *w, struct node *n)
 		struct sim_resource *r = &n->resource[i];
 
 		if (!r->running || n->config.resources[i].address ||
-		    n->config.groups[n->config.resources[i].group].park_timeout_us)
+		    n->config.groups[n->config.resources[i].group].park_timeout_us ||
+		    n->config.groups[n->config.resources[i].group].needs_fencing)
 			continue;
 		if (!is_late_stop_excused(n, i) && n->config.takeover == TAKEOVER_LEASE)
 			world_report_violation(w, "I1", "n%u: process %s outlives the lease", n->id,

@@ -508,6 +508,7 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 		schedule_add_daemon_kills(ret);
 	if (!options->sites)
 		schedule_add_disk_replacements(ret);
+	ret->fenced_groups = options->fenced_groups;
 	if (!options->kernel && !options->sites && !options->manual_mode)
 		schedule_add_fencing(ret, options->fence);
 	schedule_add_miswired_devices(ret, options->miswired);
@@ -583,6 +584,11 @@ void schedule_generate(const struct schedule_options *options, struct schedule *
 		add_parking(ret);
 	if (options->offload)
 		schedule_add_offload(ret);
+	ret->fenced_groups &= ret->fencing;
+	ret->watchdog &= !ret->fenced_groups;
+	for (uint16_t i = 0; ret->fenced_groups && i < ret->config.n_resources; i++)
+		ret->config.groups[ret->config.resources[i].group].needs_fencing |=
+			!ret->config.resources[i].address;
 	for (uint16_t i = 0; ret->watchdog && i < ret->config.n_resources; i++)
 		ret->config.groups[ret->config.resources[i].group].needs_watchdog |=
 			!ret->config.resources[i].address;

@@ -223,6 +223,10 @@ struct schedule {
 	bool fencing;	 /* nodes have fence devices */
 	bool miswired;	 /* some fence devices are miswired, and all start unverified */
 	bool storage_fencing; /* all fence devices cut off storage instead of power (X13) */
+	bool fenced_groups; /* Takeover is by lease, but groups with processes need fencing (Q8). */
+	/* No node is switched on by hand, and a node that has lost its power stays off. */
+	bool unattended;
+	uint8_t shared_links; /* the heartbeat links that are on the clients' network (A28) */
 	bool client_links;    /* client links fail (tests/sim/client_links.c) */
 	bool system_disks;    /* nodes report their disk faults (tests/sim/system_disk.c) */
 	bool member_changes;  /* nodes and votes change (tests/sim/member_change.c) */
@@ -311,6 +315,7 @@ struct schedule_options {
 	bool departures;      /* nodes leave one after the other: tests/sim/voters.c */
 	bool manual_mode;     /* two nodes without a tie-breaker: tests/sim/voters.c */
 	bool fence;	      /* only clusters with fence devices, and faults that need them */
+	bool fenced_groups;   /* with `fence`: only some groups need fencing (Q8) */
 	bool miswired;	      /* with `fence`: some devices are miswired */
 	bool storage_fencing; /* with `fence`: the devices cut off storage */
 	bool volumes;	      /* replicated volumes: tests/sim/volume_gen.c */

@@ -160,6 +160,7 @@ char *shrink_format_options(const struct schedule_options *options, char *buf, s
 		{"kernel", options->kernel},
 		{"no-kernel", options->no_kernel},
 		{"fence", options->fence},
+		{"fenced-groups", options->fenced_groups},
 		{"lying", options->miswired},
 		{"storage", options->storage_fencing},
 		{"enabled", options->enabled},

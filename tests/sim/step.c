@@ -213,6 +213,8 @@ static void exit_after_leave(struct world *w, struct node *n)
 			world_report_violation(w, "I1", "n%u left, but %s may run", n->id,
 					       n->config.resources[r].name);
 	node_crash(w, n, true);
+	if (w->s->unattended)
+		return;
 	world_schedule_event(
 		w, w->now + rng_range_log(&n->rng, n->config.interval_us, n->config.timeout_us * 6),
 		(struct sim_event){.type = SIM_EVENT_BOOT, .node = n->id});

@@ -78,6 +78,8 @@ CAMPAIGNS = {
     'manual-volumes': Campaign('--manual --volumes --parking', 'DEPARTURE_RUNS', 1000, 10, 500),
     'manual-leaving': Campaign('--manual --departures --volumes', 'DEPARTURE_RUNS', 1000, 5, 500),
     'fence': Campaign('--fence', 'FENCE_RUNS', 500, 20, 250),
+    'fenced-groups': Campaign('--fence --fenced-groups', 'FENCE_RUNS', 500, 20, 250),
+    'keyless-fenced': Campaign('--keyless --fence --fenced-groups', 'FENCE_RUNS', 250, 5, 250),
     'lying': Campaign('--fence --lying', 'FENCE_RUNS', 250, 20, 250),
     'storage': Campaign('--fence --storage', 'FENCE_RUNS', 500, 20, 250),
 }
@@ -176,6 +178,13 @@ def test_memory_is_constant_while_membership_flaps(monkeypatch, flaps):
         'quarantine_size_mb=0:thread_local_quarantine_size_kb=0:detect_stack_use_after_return=0',
     )
     run(SIMULATOR, '--flaps', str(flaps))
+
+
+@pytest.mark.parametrize(
+    'options', ['--quick', pytest.param('', marks=pytest.mark.slow)], ids=['quick', 'all']
+)
+def test_no_protection_makes_a_fault_worse(options):
+    run(os.path.join(BUILD, 'test', 'protection-matrix'), *options.split())
 
 
 def test_32_nodes_start_together():

@@ -591,6 +591,8 @@ void sim_system_disk_report(struct world *w, struct node *n);
 
 /* ---- tests/sim/client_links.c ---- */
 void client_link_report_state(struct world *w, struct node *n);
+/* Tells a new daemon which heartbeat links are on the clients' network (A28). */
+void client_link_report_shared_links(struct world *w, struct node *n);
 void client_link_apply_fault(struct world *w, node_mask nodes, int delta);
 /*
  * Returns true if clients can reach the group's owner. Also returns true if clients cannot reach

@@ -35,7 +35,8 @@ static uint64_t even_split_fence_delay_us(const struct core *c)
 {
 	uint64_t wait_us = agreed_priority_delay_us(c);
 	node_mask half = local_hb(c)->proposed;
-	bool serves = split_rate_half(c, half) == HALF_SERVES;
+	bool serves = split_rate_half(c, half) == HALF_SERVES &&
+		      !connectivity_lost_arbiter_with(c, votes_all_nodes(c) & ~half);
 
 	return (split_half_has_priority(c, half) ? 0 : wait_us) + (serves ? 0 : 2 * wait_us);
 }

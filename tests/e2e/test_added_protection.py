@@ -1,0 +1,186 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""Tests that a second link and fencing make no fault worse, and that a standby that has missed a
+change serves. The cluster is the README's, whose nodes have three networks.
+"""
+import json
+import time
+
+import pytest
+
+import ledger
+from lib import check_duration, report, sh
+from machines import CONFIG
+from postgres_cluster import postgres_version
+from readme_cluster import ReadmeCluster
+
+pytestmark = [pytest.mark.root, pytest.mark.netns, pytest.mark.slow]
+
+ADDRESS, SECOND_ADDRESS = '10.0.0.100', '10.0.0.101'
+SERVER = 'ExecStart=/usr/bin/python3 -IS -m http.server --directory /usr/share 80'
+ASK = 'curl -sf -o /dev/null --max-time 0.1 http://{}/'
+DEAD_PORT_EXTRA_MS = 1000
+
+
+class Servers(ReadmeCluster):
+    group_name = 'app'
+
+    def add_web_server(self):
+        self.install_unit(SERVER)
+        self.run('n1', f'holdfast service add app --address {ADDRESS}/24 --yes')
+        self.wait_healthy()
+        return self
+
+    def add_database(self):
+        version = postgres_version()
+        for node in self.daemons:
+            self.run(node, 'install -d -o postgres -g postgres /{etc,var/lib,var/log}/postgresql')
+            self.run(node, f'pg_createcluster {version} main -- --no-sync')
+            directory = f'/etc/postgresql/{version}/main'
+            self.run(node, f'echo "host all postgres 0.0.0.0/0 trust" >>{directory}/pg_hba.conf')
+            self.run(node, f'echo "ledger.node = \'{node}\'" >>{directory}/postgresql.conf')
+        self.run('n1', f'pg_ctlcluster {version} main start')
+        self.run('n1', f'holdfast postgres create --address {ADDRESS}/24 --yes')
+        self.group_name = 'db'
+        self.wait_healthy()
+        return self
+
+    def ask_database(self, query):
+        return ledger.run_query(self.ns('c'), ADDRESS, query, timeout=5)
+
+    def add_fencing(self, cluster_keys=''):
+        """Adds the BMCs of two physical machines."""
+        text = self.path('n1', CONFIG).read_text()
+        devices = []
+        for node in self.daemons:
+            self.run(node, 'umask 077; echo secret >/etc/holdfast/bmc.secret')
+            keys = f'machine = "physical"; fence = ( {{ devices = "bmc-{node}"; }} );'
+            text = text.replace(f'name = "{node}";', f'name = "{node}"; {keys}')
+            device = self.ipmi(node, agent='fence_holdfast_ipmi').replace(self.dir, '/etc/holdfast')
+            devices.append(f'{{ name = "bmc-{node}"; {device} }}')
+        text = text.replace('name = "front";', f'name = "front"; {cluster_keys}')
+        fencing = f'fencing = {{ devices = ( {", ".join(devices)} ); }};'
+        self.write('n1', '/root/next', f'{fencing}\n{text}')
+        self.run('n1', 'holdfast config apply --yes /root/next')
+        self.wait_healthy()
+
+    def owner(self):
+        return self.group('n1', self.group_name)['current']
+
+    def peer(self, node):
+        return 'n2' if node == 'n1' else 'n1'
+
+    def set_client_port(self, node, forwards):
+        state = '3' if forwards else '0'
+        sh('bridge', '-n', self.ns('sw'), 'link', 'set', 'dev', f'p{node}-0', 'state', state)
+
+    def answers(self, address=ADDRESS):
+        return self.run_in('c', *ASK.format(address).split(), check=False).returncode == 0
+
+    def measure_outage_ms(self, fault):
+        """Applies the fault to the owner, and returns that node and the time to the next answer."""
+        owner = self.owner()
+        self.wait('an answer', self.answers)
+        began = time.monotonic()
+        fault(owner)
+        self.wait('an answer from the standby', self.answers)
+        return owner, (time.monotonic() - began) * 1000
+
+    def problems(self, node):
+        verdict = json.loads(self.run(node, 'holdfast status --json || true'))['verdict']
+        return {problem['code']: problem for problem in verdict['problems']}
+
+    def lose_power_with_bmc(self, node):
+        self.bmc[node].die()
+        self.die(node)
+
+    def restore_power(self, node):
+        self.bmc[node].start()
+        self.boot(node)
+        self.wait_healthy()
+
+
+def test_dead_client_port_costs_little_more_than_a_power_cut(use_cluster):
+    c = use_cluster(Servers()).set_up().add_web_server()
+    owner, port_ms = c.measure_outage_ms(lambda node: c.set_client_port(node, False))
+    assert owner in c.problems(c.peer(owner))['prerequisite-unmet']['message']
+    c.set_client_port(owner, True)
+    c.wait_healthy()
+    _, power_ms = c.measure_outage_ms(c.die)
+    report(f'dead client port: {port_ms:.0f} ms, power cut: {power_ms:.0f} ms')
+    check_duration(port_ms, power_ms + DEAD_PORT_EXTRA_MS, 'the outage with a dead client port')
+
+
+def test_database_leaves_a_dead_client_port(use_cluster):
+    c = use_cluster(Servers()).set_up().add_database()
+    rows = ledger.Ledger()
+
+    def measure(fault):
+        owner, began = c.owner(), time.monotonic()
+        c.wait('a row', lambda: rows.since(began, 'client'))
+        fault(owner)
+        c.wait('a failover', lambda: any(r[2] != owner for r in rows.since(began, 'client')))
+        return owner, rows.longest_wait_ms(began, 'client')
+
+    c.ask_database(ledger.Ledger.TABLE)
+    try:
+        rows.add_writer('client', c.ns('c'), ADDRESS)
+        owner, port_ms = measure(lambda node: c.set_client_port(node, False))
+        c.set_client_port(owner, True)
+        c.wait_healthy()
+        _, power_ms = measure(c.die)
+        assert not rows.lost(c.ask_database)
+    finally:
+        rows.close()
+    report(f'dead client port: {port_ms:.0f} ms, power cut: {power_ms:.0f} ms')
+    check_duration(port_ms, power_ms + DEAD_PORT_EXTRA_MS, 'the outage with a dead client port')
+
+
+def test_owner_loses_power_with_its_bmc(use_cluster):
+    c = use_cluster(Servers()).set_up().add_web_server()
+    owner, plain_ms = c.measure_outage_ms(c.lose_power_with_bmc)
+    c.restore_power(owner)
+    c.add_fencing()
+    assert 'failover-needs-fencing' not in c.problems('n1')
+    owner, fenced_ms = c.measure_outage_ms(c.lose_power_with_bmc)
+    report(f'without fencing: {plain_ms:.0f} ms, with fencing: {fenced_ms:.0f} ms')
+    check_duration(fenced_ms, plain_ms + 500, 'the outage with fencing')
+    c.restore_power(owner)
+
+    # A virtual machine may only be paused, so its groups wait for fencing or an administrator.
+    c.run('n1', f'sed s/physical/virtual/ {CONFIG} >next; holdfast config apply --yes next')
+    c.wait_healthy()
+    assert 'failover-needs-fencing' in c.problems('n1')
+    owner = c.owner()
+    c.lose_power_with_bmc(owner)
+    heir = c.peer(owner)
+    demand = c.wait('the demand', lambda: c.problems(heir).get('action-required'), limit=90)
+    assert demand['alert'] and not c.answers()
+    c.run(heir, demand['remedy'].split('run: ')[1] + ' --i-checked-that-it-is-off')
+    c.wait('an answer', c.answers)
+
+
+def test_takeover_by_fencing_states_its_cost_and_the_remedy(use_cluster):
+    c = use_cluster(Servers()).set_up().add_web_server()
+    c.add_fencing('takeover = "fence";')
+    c.run('n1', c.problems('n1')['failover-needs-fencing']['remedy'].split(': ')[1] + ' --yes')
+    c.wait_healthy()
+    assert 'failover-needs-fencing' not in c.problems('n1')
+    c.measure_outage_ms(c.lose_power_with_bmc)
+
+
+@pytest.mark.parametrize('witness_restarts', [False, True])
+def test_standby_that_has_missed_a_change_serves_with_it(use_cluster, witness_restarts):
+    c = use_cluster(Servers()).set_up().add_web_server()
+    owner = c.owner()
+    standby = c.peer(owner)
+    c.run(standby, 'systemctl poweroff --no-block')
+    c.wait_halted(standby)
+    c.run(owner, f'holdfast set app address={ADDRESS}/24,{SECOND_ADDRESS}/24 --yes')
+    c.die(owner)
+    if witness_restarts:
+        c.run('n3', 'systemctl restart holdfast-witness')
+    c.boot(standby)
+    c.wait('both addresses', lambda: c.answers() and c.answers(SECOND_ADDRESS))
+    c.run('n3', f'grep -rqF {SECOND_ADDRESS} /var/lib/holdfast-witness', status=1)
+    c.boot(owner)
+    c.wait_healthy()
