@@ -238,6 +238,66 @@ static void check_channel_port_change(const struct daemon_context *ctx,
 	}
 }
 
+/* ---- settings that another party stores ---- */
+
+static bool are_nodes_renumbered(const struct config *from, const struct config *to)
+{
+	for (uint8_t n = 0; n < from->n_nodes; n++) {
+		int slot = config_find_node_slot(to, from->nodes[n].name);
+
+		if (n >= to->n_nodes || (slot >= 0 && slot != n))
+			return true;
+	}
+	return false;
+}
+
+/* A witness adopts most settings from the offers (WT8), but not those by which it finds them. */
+static void check_witness_follows(const struct daemon_context *ctx, const struct config *to,
+				  uint8_t node, struct config_report *report)
+{
+	const struct config *from = ctx->config;
+	const struct node_config *was = &from->nodes[node];
+	int n = config_find_node(to, was->name);
+	const char *change = NULL;
+	struct core_peer_info info;
+
+	if (n < 0 || !config_is_keyless(to, (uint8_t)n))
+		return;
+	core_get_peer_info(ctx->core, node, clock_boottime(), &info);
+	if (memcmp(was->witness_key, to->nodes[n].witness_key, sizeof was->witness_key) != 0)
+		change = info.paths ? "its witness_key"
+				    : NULL; /* An absent one is being replaced. */
+	else if (strcmp(from->cluster_name, to->cluster_name) != 0)
+		change = "the cluster's name";
+	else if (are_nodes_renumbered(from, to))
+		change = "the order of the nodes";
+	else if (info.paths && was->witness_port != to->nodes[n].witness_port)
+		change = "its witness_port";
+	if (change)
+		config_report_error(report, to->nodes[n].line,
+				    "witness %s cannot follow a change of %s. Remove the witness, "
+				    "apply the change, and add the witness again",
+				    was->name, change);
+}
+
+static void check_other_parties_follow(const struct daemon_context *ctx, const struct config *to,
+				       struct config_report *report)
+{
+	const struct config *from = ctx->config;
+	unsigned int n;
+
+	node_mask_for_each (n, config_get_keyless_nodes(from))
+		check_witness_follows(ctx, to, (uint8_t)n, report);
+	if (strcmp(from->cluster_name, to->cluster_name) != 0 && config_has_quorum_disk(to) &&
+	    strcmp(from->quorum_disk.id, to->quorum_disk.id) == 0)
+		config_report_error(
+			report, 0,
+			"cluster: the label of the quorum disk has the name \"%s\". To "
+			"rename the cluster, stop it, initialize the disk again under the "
+			"new name, and apply its new id too",
+			from->cluster_name);
+}
+
 void config_restart_check_endpoints(const struct daemon_context *ctx, const struct config *to,
 				    struct config_report *report)
 {
@@ -260,4 +320,5 @@ void config_restart_check_endpoints(const struct daemon_context *ctx, const stru
 	}
 	if (from->channel_port != to->channel_port && !config_restart_is_node_stopped(ctx))
 		check_channel_port_change(ctx, report);
+	check_other_parties_follow(ctx, to, report);
 }
