@@ -212,7 +212,7 @@ def test_token_stays_revoked_after_a_change_in_ignorance(use_cluster):
 def apply_edit(c, node, old, new, check=True):
     edited = Path(c.dir, 'edited')
     edited.write_text(Path(c.dir, node, 'conf').read_text().replace(old, new))
-    return c.cli(node, 'config', 'apply', edited, '--yes', check=check)
+    return c.cli(node, 'config', 'apply', str(edited), '--yes', check=check)
 
 
 def has_second_address(c, node):
