@@ -2,7 +2,7 @@
 #ifndef HF_INCLUDE_DISK_AUDIT_H
 #define HF_INCLUDE_DISK_AUDIT_H
 
-/* Checks a configuration against the storage of this machine (docs/san.md). */
+/* Checks a configuration against the storage of this machine (docs/design/disk-paths.md). */
 
 #include "include/config.h"
 

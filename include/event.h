@@ -70,7 +70,7 @@ enum event_id {
 	EVENT_QUORUM_DISK_MISMATCH = 150, /* A node uses a different quorum disk than this one. */
 	/* The quorum disk has lost data that was written to it. */
 	EVENT_QUORUM_DISK_REVERTED = 151,
-	/* 17x: the network of this node (docs/networks.md) */
+	/* 17x: the network of this node (docs/floating-ips.md) */
 	EVENT_FIPS_REANNOUNCED = 170,
 	EVENT_GATEWAY_RECOVERED = 171,
 	/* in this event and the next, arg[0] is an enum network_problem */
@@ -361,7 +361,7 @@ enum event_id {
 	EVENT_DATABASE_WARNING_CLEARED = 863,
 	EVENT_DATABASE_ACTION = 864,
 	EVENT_WRITES_DISCARDED = 865, /* by the failover of a promotable clone */
-	/* paths to shared disks (docs/storage-paths.md) */
+	/* paths to shared disks (docs/design/disk-paths.md) */
 	EVENT_DISK_PATHS = 870,
 	EVENT_DISK_PATHS_FAILED = 871,
 	EVENT_STORAGE_PROBLEM = 872,

@@ -55,7 +55,7 @@ struct resource_type {
 				 char ret[static RESOURCE_PREREQ_SIZE]);
 
 	/*
-	 * Fills `ret` with the shared disk whose paths are checked (docs/storage-paths.md), and
+	 * Fills `ret` with the shared disk whose paths are checked (docs/design/disk-paths.md), and
 	 * returns false if there is none. May be NULL.
 	 */
 	bool (*shared_disk)(const struct resource_config *resource, struct shared_disk *ret);

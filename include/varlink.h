@@ -144,7 +144,7 @@ pid_t varlink_call_pid(const struct varlink_call *call);
 
 /*
  * Describes the requester for display: "alice", "alice on n2", or "user 1000" if the login name is
- * unknown (docs/auditing.md).
+ * unknown (docs/monitoring.md).
  */
 char *varlink_call_format_requester(const struct varlink_call *call,
 				    char requester[VARLINK_REQUESTER_SIZE]);

@@ -39,9 +39,9 @@ enum disk_finding {
 };
 
 /*
- * `holdfast-disk paths TARGET...` checks the paths to shared disks (docs/storage-paths.md, E20). A
- * TARGET is NUMBER:FLAGS:DEVICE, with the flags l (logical volume) and r (reservation). Once a
- * second it sends a report to its standard input, a SOCK_SEQPACKET, with these lines:
+ * `holdfast-disk paths TARGET...` checks the paths to shared disks (docs/design/disk-paths.md,
+ * E20). A TARGET is NUMBER:FLAGS:DEVICE, with the flags l (logical volume) and r (reservation).
+ * Once a second it sends a report to its standard input, a SOCK_SEQPACKET, with these lines:
  *
  *   disk ID WORKING TOTAL NAME           the paths to one disk
  *   lost NUMBER MILLISECONDS TEXT        a disk of the target has no working path, and

@@ -89,7 +89,7 @@ struct fence_summary {
 /* Maximum number of disks reported. If there are more, disks with failed paths are preferred. */
 #define NODE_DISKS_MAX 32
 
-/* A node's report about its paths to shared disks (docs/storage-paths.md, E20). */
+/* A node's report about its paths to shared disks (docs/design/disk-paths.md, E20). */
 struct node_storage {
 	struct disk_paths disks[NODE_DISKS_MAX];
 	char problem[EVENT_TEXT_SIZE]; /* description of a problem with the paths, or "" */
