@@ -53,6 +53,11 @@ def is_serving(i):
     return lab.run(i, 'systemctl is-active app && mountpoint /srv/app', 60)[0] == 0
 
 
+def check_files(i, trials):
+    found = guest(i, 'cat /srv/app/trial-*/*').splitlines()
+    assert set(found) == {f'trial-{t} {n + 1}' for t in range(trials) for n in range(150)}
+
+
 @pytest.mark.parametrize('disk', UNRESERVABLE)
 def test_disk_without_reservations_is_refused(disk):
     before = guest(1, 'cat /etc/holdfast/holdfast.conf')
@@ -71,13 +76,11 @@ def test_successor_keeps_its_files():
         guest(other, 'set -e; cd /srv/app; ' + WRITE.format(f'trial-{trial}'))
         lab.thaw(owner)
         wait('the former owner', is_healthy)
-        # Only a new mount shows what is on the disk.
-        guest(other, 'holdfast group stop app --yes; holdfast group start app')
-        serving = wait('the start', lambda: next(filter(is_serving, HOSTS), None))
-        found = guest(serving, 'cat /srv/app/trial-*/*').splitlines()
-        assert set(found) == {f'trial-{t} {n + 1}' for t in range(trial + 1) for n in range(150)}
+        check_files(other, trial + 1)
         print(f'trial {trial}: all files are there', flush=True)
         for i in HOSTS:  # Repeated failures would end in a quarantine.
             guest(i, f'holdfast node start vm{i}', check=False)
-    guest(1, 'holdfast group stop app --yes')
-    guest(1, f'e2fsck -fn {RESERVABLE}')
+    # Only a new mount shows what is on the disk. Each trial has made one for those before it.
+    guest(1, f'set -e; holdfast group stop app; e2fsck -fn {RESERVABLE}')
+    guest(1, 'holdfast group start app')
+    check_files(wait('the start', lambda: next(filter(is_serving, HOSTS), None)), TRIALS)
