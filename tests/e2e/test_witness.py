@@ -212,7 +212,7 @@ def test_token_stays_revoked_after_a_change_in_ignorance(use_cluster):
 def apply_edit(c, node, old, new, check=True):
     edited = Path(c.dir, 'edited')
     edited.write_text(Path(c.dir, node, 'conf').read_text().replace(old, new))
-    return c.cli(node, 'config', 'apply', str(edited), '--yes', check=check)
+    return c.cli(node, 'config', 'apply', str(edited), '--yes', '--stop-groups', check=check)
 
 
 def has_second_address(c, node):
@@ -231,7 +231,7 @@ def test_missed_change_comes_from_the_witness(use_cluster):
 
     take_turns(c, 'n2', lambda node: apply_edit(c, node, SECOND_ADDRESS, VIP))
     c.wait('the new address', lambda: c.has_address('n2'))
-    assert not c.events('n2', 'config-failed')
+    assert not [event['message'] for event in c.events('n2', 'config-failed')]
     assert not any(b'fip1"' in data for data in c.witness_files().values())
 
 

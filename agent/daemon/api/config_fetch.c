@@ -156,9 +156,8 @@ static void start_config_fetch(struct config_txn *txn, ha_time now)
 	};
 
 	txn->fetch_at = ha_time_add(now, CONFIG_FETCH_POLL_US);
-	/* After a failure, the witness has every second turn. */
-	txn->asked_witness = (from == NODE_NONE || (txn->fetch_pause_us && !txn->asked_witness)) &&
-			     ask_witness(txn, now);
+	/* The witness has every second turn, and the first: the channel may still be starting. */
+	txn->asked_witness = (from == NODE_NONE || !txn->asked_witness) && ask_witness(txn, now);
 	if (from == NODE_NONE || txn->asked_witness)
 		return;
 	txn->fetch_from = from;
@@ -208,6 +207,6 @@ void config_fetch_if_outdated(struct config_txn *txn, ha_time now)
 
 void config_fetch_check_soon(struct config_txn *txn)
 {
-	if (!txn->fetch_pause_us)
+	if (!txn->fetch_pause_us && !txn->asked_witness)
 		txn->fetch_at = HA_TIME_ZERO;
 }
