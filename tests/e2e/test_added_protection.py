@@ -159,6 +159,14 @@ def test_owner_loses_power_with_its_bmc(use_cluster):
     c.wait('an answer', c.answers)
 
 
+def test_new_service_prefers_isolation_to_fencing(use_cluster):
+    c = use_cluster(Servers()).set_up()
+    c.add_fencing()
+    c.add_web_server()
+    assert 'failover-needs-fencing' not in c.problems('n1')
+    c.measure_outage_ms(c.lose_power_with_bmc)
+
+
 def test_takeover_by_fencing_states_its_cost_and_the_remedy(use_cluster):
     c = use_cluster(Servers()).set_up().add_web_server()
     c.add_fencing('takeover = "fence";')

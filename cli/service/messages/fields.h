@@ -451,7 +451,7 @@ FIELD(plan, STRINGS, nodes) /* that can run the group */
 FIELD(plan, TEXT, protection) /* isolation, watchdog, fencing, clone or none */
 FIELD(plan, FLAG, isolated)
 FIELD(plan, FLAG, best_effort) /* The isolation only serves parking (K26). */
-FIELD(plan, FLAG, prefers_isolation) /* The watchdog could protect the service instead. */
+FIELD(plan, FLAG, prefers_isolation) /* The watchdog or fencing could protect it instead. */
 FIELD(plan, FLAG, needs_isolation) /* The cluster has no other protection. */
 FIELD(plan, FLAG, needs_clone) /* The cluster allows only this plan, which needs consent. */
 /* The plan has only `text`, which turns the manual mode on. The service is planned from that. */

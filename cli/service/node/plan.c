@@ -913,20 +913,22 @@ static struct plan plan_acceptance(struct service *s, const struct resource_conf
 }
 
 /*
- * Replaces the watchdog by isolation if that spares the cluster the wait for watchdogs. A shared
+ * Replaces the watchdog or fencing (Q8) by isolation if that spares the wait for them. A shared
  * disk may lose its reservation (E7), and a running instance would need a restart.
  */
 static bool prefer_isolation(struct service *s, struct plan *plan)
 {
+	bool is_fenced = strcmp(plan->protection, "fencing") == 0;
 	struct plan isolated;
 
-	if (strcmp(plan->protection, "watchdog") != 0 || *s->in.not_isolated_because ||
-	    *s->in.disk || s->in.no_restart)
+	if ((!is_fenced && strcmp(plan->protection, "watchdog") != 0) ||
+	    *s->in.not_isolated_because || *s->in.disk || s->in.no_restart)
 		return false;
 	each_item (entry, s->in.units)
 		if (unit_has_suffix(entry->unit, ".timer"))
 			return false;
-	if (!try_mode(s, MODE_ISOLATE, &isolated) || isolated.waits_for_watchdog)
+	if (!try_mode(s, MODE_ISOLATE, &isolated) || isolated.waits_for_watchdog ||
+	    (is_fenced && strcmp(isolated.protection, "isolation") != 0))
 		return false;
 	*plan = isolated;
 	plan->prefers_isolation = true;
