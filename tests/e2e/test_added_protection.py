@@ -19,6 +19,7 @@ ADDRESS, SECOND_ADDRESS = '10.0.0.100', '10.0.0.101'
 SERVER = 'ExecStart=/usr/bin/python3 -IS -m http.server --directory /usr/share 80'
 ASK = 'curl -sf -o /dev/null --max-time 0.1 http://{}/'
 DEAD_PORT_EXTRA_MS = 1000
+REPLICATION_TIMEOUT_MS = 10000  # wal_sender_timeout; see the limit of rule A28
 
 
 class Servers(ReadmeCluster):
@@ -132,7 +133,8 @@ def test_database_leaves_a_dead_client_port(use_cluster):
     finally:
         rows.close()
     report(f'dead client port: {port_ms:.0f} ms, power cut: {power_ms:.0f} ms')
-    check_duration(port_ms, power_ms + DEAD_PORT_EXTRA_MS, 'the outage with a dead client port')
+    limit_ms = power_ms + DEAD_PORT_EXTRA_MS + REPLICATION_TIMEOUT_MS
+    check_duration(port_ms, limit_ms, 'the outage with a dead client port')
 
 
 def test_owner_loses_power_with_its_bmc(use_cluster):
