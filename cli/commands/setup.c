@@ -68,7 +68,7 @@ static enum cli_exit offer_to_measure_bmcs(struct cli *cli, const struct cli_arg
 	const json_t *entry;
 
 	field_each (entry, status, "fencing") {
-		const char *node = field_get_string(entry, "name");
+		const char *node = field_get_string(entry, "node");
 		char *argv[] = {(char *)"holdfast",
 				(char *)"fence",
 				(char *)"test",
@@ -77,8 +77,6 @@ static enum cli_exit offer_to_measure_bmcs(struct cli *cli, const struct cli_arg
 				(char *)"--yes",
 				NULL};
 
-		if (json_array_size(field_get_array(entry, "levels")) == 0)
-			continue;
 		if (field_equals(status, "self", node) || !user_wants_power_cycle(cli, args, node))
 			text_printf(
 				cli->out,

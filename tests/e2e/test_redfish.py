@@ -7,7 +7,7 @@ import sys
 
 import pytest
 
-from lib import check, report
+from lib import BIN, check, report
 from power import peers, redfish_emulator
 from test_fence_verification import ClusterWithDmi, wait_verdict, wait_verification
 from test_fencing import (
@@ -135,7 +135,8 @@ class MachinesWithBmcs(SetupMachines):
         join = self.begin(
             'n2', 'join', address, '--yes', *bmc('10.0.0.202'), stdin=f'{self.dir}/code'
         )
-        self.wait('setup to end', lambda: None not in (setup.poll(), join.poll()), 150)
+        self.ended(setup, 'setup')
+        self.ended(join, 'join')
         os.close(keyboard)
         os.close(terminal)
         return setup.returncode, self.said('n1', 'setup')
@@ -196,3 +197,22 @@ def test_setup_settles_identities_and_enables_the_watchdog(use_cluster):
         text = f.read()
     for setting in (f'watchdog = "{device.path}"', 'machine = "physical"', 'machine = "virtual"'):
         check(setting in text, text)
+
+
+@pytest.mark.root
+@pytest.mark.slow
+def test_setup_measures_the_bmc_of_the_other_node(use_cluster):
+    """This BMC switches no machine, which only the power-cycle test can find."""
+    c = use_cluster(MachinesWithBmcs())
+    c.make_net()
+    c.start_bmcs()
+    for node in c.names:
+        os.makedirs(f'{c.dir}/{node}.root/run/systemd/system')
+        c.on(node, 'mount', '-t', 'tmpfs', '-o', 'mode=755', 'agents', '/usr/libexec')
+        agents = [f'{BIN}/fence_holdfast_{kind}' for kind in ('ipmi', 'redfish')]
+        c.on(node, 'install', '-D', '-t', '/usr/libexec/holdfast', *agents)
+    code, output = c.set_up('--measure')
+    check(code == 1 and 'n2 is still running' in output, output)
+    check('holdfast fence test n1 --power-cycle' in output, output)
+    text = c.on('n2', 'cat', '/etc/holdfast/holdfast.conf').stdout
+    check('arbiter = "10.0.0.254"' in text and 'detection_time' not in text, text)
