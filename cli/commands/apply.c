@@ -95,8 +95,9 @@ static bool prints_plan(const struct cli *cli)
 }
 
 static void print_apply_plan(const struct cli *cli, const struct transaction *t,
-			     const json_t *differences, const json_t *effects)
+			     const json_t *comparison, const json_t *effects)
 {
+	const json_t *differences = field_get_array(comparison, "differences"), *cost;
 	bool differs = json_array_size(differences) > 0;
 	FILE *out = cli_progress_stream(cli);
 
@@ -120,6 +121,8 @@ static void print_apply_plan(const struct cli *cli, const struct transaction *t,
 		text_put_joined(out, t->restart, "; ");
 		fputc('\n', out);
 	}
+	field_each (cost, comparison, "costs")
+		text_printf(out, "%s\n", json_string_value(cost));
 	for (size_t i = 0; i < json_array_size(effects); i++)
 		text_printf(out, "%s\n", json_string_value(json_array_get(effects, i)));
 	for (size_t i = 0; i < t->n; i++)
@@ -240,19 +243,19 @@ static json_t *describe_apply_result(const struct transaction *t, json_t *differ
 }
 
 /*
- * Returns an array of lines that describe how the new configuration differs from the active one. If
- * the comparison fails, the function prints a notice and returns an empty array. The user must
- * still be able to replace a configuration that this version cannot parse.
+ * Compares the new configuration with the active one, like config_diff_new_vs_active(). If the
+ * comparison fails, the function prints a notice and returns no differences. The user must still
+ * be able to replace a configuration that this version cannot parse.
  */
 static json_t *diff_against_active_config(const struct cli *cli, const struct transaction *t)
 {
 	struct cli quiet = cli_copy_quiet(cli);
 	bool same = field_equals(t->status, "config_hash", t->hash);
-	json_t *lines = same ? NULL : config_diff_new_vs_active(&quiet, t->text);
+	json_t *comparison = same ? NULL : config_diff_new_vs_active(&quiet, t->text);
 
-	if (!same && !lines)
+	if (!same && !comparison)
 		text_printf(cli->err, "cannot compare the file with the active configuration\n");
-	return lines ? lines : json_array();
+	return comparison ?: json_pack("{s:[]}", "differences");
 }
 
 /* ---- The transaction ---- */
@@ -262,7 +265,7 @@ struct apply_job {
 	const struct cli_args *args;
 	const char *file;		/* for messages */
 	const struct config_edit *edit; /* NULL for a file of the administrator */
-	json_t *differences;
+	json_t *comparison;
 };
 
 /* The nodes are reserved by now, so no other change can slip in after this check. */
@@ -383,10 +386,10 @@ static enum cli_exit run_apply_transaction(struct cli *cli, struct apply_job *jo
 	code = job->edit ? check_edit(cli, job) : CLI_OK;
 	if (code != CLI_OK)
 		return code;
-	job->differences = diff_against_active_config(cli, t);
+	job->comparison = diff_against_active_config(cli, t);
 	if (config_txn_is_noop(t))
 		return report_no_change(cli, t);
-	print_apply_plan(cli, t, job->differences, job->edit ? job->edit->effects : NULL);
+	print_apply_plan(cli, t, job->comparison, job->edit ? job->edit->effects : NULL);
 	if (dry_run)
 		return CLI_OK;
 	r = config_txn_check_restart(t);
@@ -417,8 +420,9 @@ static enum cli_exit run_apply_job(const struct cli *caller, struct apply_job *j
 	job->t.host = cli.host;
 	code = run_apply_transaction(&cli, job);
 	if (code == CLI_OK)
-		*ret_result = describe_apply_result(&job->t, job->differences);
-	json_decref(job->differences);
+		*ret_result = describe_apply_result(
+			&job->t, json_object_get(job->comparison, "differences"));
+	json_decref(job->comparison);
 	config_txn_cleanup(&job->t);
 	return code;
 }

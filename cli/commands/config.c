@@ -297,11 +297,9 @@ static json_t *diff_config_texts(struct cli *cli, const char *from, const char *
 {
 	char *argv[] = {(char *)TOOL, (char *)"diff", NULL};
 
-	return json_object_get(
-		tool_run_and_parse_json(cli, argv,
-					json_pack("{s:s, s:s, s:b}", "from", from, "to", to,
-						  "as_applied", as_applied)),
-		"differences");
+	return tool_run_and_parse_json(
+		cli, argv,
+		json_pack("{s:s, s:s, s:b}", "from", from, "to", to, "as_applied", as_applied));
 }
 
 json_t *config_diff_new_vs_active(struct cli *cli, const char *to)
@@ -330,6 +328,7 @@ static enum cli_exit diff_against_node(const struct cli *cli, const char *name, 
 	remote = call_agent(&other, "GetConfig", NULL, CALL_TIMEOUT_US);
 	lines = remote ? diff_config_texts(&other, local, field_get_string(remote, "text"), false)
 		       : NULL;
+	lines = json_object_get(lines, "differences");
 	(void)json_object_set(result, name, lines);
 	for (size_t i = 0; !cli->json && i < json_array_size(lines); i++)
 		text_printf(cli->out, "%s: %s\n", name,

@@ -24,7 +24,7 @@ char *config_fetch_text_to_edit(struct cli *cli);
  * take over, a host of the client's choice.
  */
 void config_check_delegated_address(struct cli *cli, const json_t *nodes, const char *address);
-/* Returns an array of sentences that describe what applying the text `to` changes on the node. */
+/* Returns the arrays "differences" and "costs", with sentences about applying the text `to`. */
 json_t *config_diff_new_vs_active(struct cli *cli, const char *to);
 /*
  * Returns an edited copy of the active configuration, without applying it. Runs `holdfast-tool

@@ -343,7 +343,8 @@ static int print_differences(const struct config *from, const struct config *to)
 
 	if (!text)
 		return EX_OSERR;
-	reply = json_pack("{s:o}", "differences", lines_to_json_array(text));
+	reply = json_pack("{s:o, s:o}", "differences", lines_to_json_array(text), "costs",
+			  cost_describe_new_protections(from, to));
 	r = json_dumpf(reply, stdout, JSON_ENSURE_ASCII);
 	json_decref(reply);
 	return r < 0 || fflush(stdout) != 0 ? EX_IOERR : EX_OK;

@@ -3,6 +3,7 @@
 #define HF_CLI_TOOL_TOOLS_H
 
 #include <err.h>
+#include <jansson.h>
 #include <sysexits.h>
 
 /*
@@ -40,10 +41,13 @@ int edit_parse_config(const char *text, struct config **ret, char errmsg[CONFIG_
 int config_check_main(int argc, char **argv);
 /*
  * The subcommand `diff` reads two configurations as {"from": TEXT, "to": TEXT} from standard input,
- * and prints {"differences": [LINE, ...]}. With "as_applied": true, it omits the settings that
- * `config apply` leaves unchanged.
+ * and prints {"differences": [LINE, ...], "costs": [LINE, ...]}. With "as_applied": true, it omits
+ * the settings that `config apply` leaves unchanged.
  */
 int config_diff_main(int argc, char **argv);
+struct config;
+/* Returns the array "costs" of that reply, which is empty unless `to` adds a protection. */
+json_t *cost_describe_new_protections(const struct config *from, const struct config *to);
 /*
  * The subcommand `remove` reads {"text": TEXT, "node": NAME} from standard input, and prints
  * {"text": TEXT} with that node removed from the configuration.
