@@ -81,6 +81,6 @@ def test_successor_keeps_its_files():
         for i in HOSTS:  # Repeated failures would end in a quarantine.
             guest(i, f'holdfast node start vm{i}', check=False)
     # Only a new mount shows what is on the disk. Each trial has made one for those before it.
-    guest(1, f'set -e; holdfast group stop app; e2fsck -fn {RESERVABLE}')
+    guest(1, f'set -e; holdfast group stop app --wait; e2fsck -fn {RESERVABLE}')
     guest(1, 'holdfast group start app')
     check_files(wait('the start', lambda: next(filter(is_serving, HOSTS), None)), TRIALS)
