@@ -2,44 +2,48 @@
 /* The types of the keys that name the recipients of alerts. */
 #include "lib/config/internal.h"
 
-#include <fnmatch.h>
+#include <regex.h>
 #include <string.h>
 #include <unistd.h>
 
-#define LOCAL_PART "[[:alnum:]_]*([[:alnum:]._%+=\\'-])"
-#define HOST	   "[[:alnum:]]*([[:alnum:]._-])"
-#define PORT	   "[1-9]?([0-9])?([0-9])?([0-9])?([0-9])"
+#define LOCAL_PART "[[:alnum:]_][[:alnum:]._%+='-]*"
+#define HOST	   "[[:alnum:]][[:alnum:]._-]*"
 
 static bool matches(const char *pattern, const char *text)
 {
-	return strlen(text) < 256 && fnmatch(pattern, text, FNM_EXTMATCH) == 0;
+	regex_t regex;
+
+	if (strlen(text) > 255 || regcomp(&regex, pattern, REG_EXTENDED | REG_NOSUB) != 0)
+		return false;
+	bool found = regexec(&regex, text, 0, NULL, 0) == 0;
+
+	regfree(&regex);
+	return found;
 }
 
 static int parse_mail_address(const struct config_slot *slot, const char *text,
 			      struct config_errmsg *errmsg)
 {
-	if (!matches(LOCAL_PART "?(@" HOST ")", text))
-		return config_set_errmsg(
-			errmsg, "\"%.60s\" is not a plain mail address, such as ops@example.com",
-			text);
+	if (!matches("^" LOCAL_PART "(@" HOST ")?$", text))
+		return config_set_errmsg(errmsg,
+					 "must be a plain mail address, such as ops@example.com");
 	return config_append_string(slot, text);
 }
 
 static int parse_receiver(const struct config_slot *slot, const char *text,
 			  struct config_errmsg *errmsg)
 {
-	if (!matches("@(" HOST "|\\[+([[:xdigit:]:.])\\])?(:" PORT ")", text))
-		return config_set_errmsg(errmsg,
-					 "\"%.60s\" is not HOST or HOST:PORT. Put an IPv6 address "
-					 "in square brackets",
-					 text);
+	if (!matches("^(" HOST "|\\[[[:xdigit:]:.]+])(:[1-9][0-9]{0,4})?$", text))
+		return config_set_errmsg(
+			errmsg,
+			"must be HOST or HOST:PORT. Put an IPv6 address in square brackets");
 	return config_append_string(slot, text);
 }
 
 static int parse_community(const struct config_slot *slot, const char *text,
 			   struct config_errmsg *errmsg)
 {
-	if (!matches("+([[:graph:]])", text) || strpbrk(text, "\"'\\") || *text == '#')
+	if (!matches("^[[:graph:]]+$", text) || strpbrk(text, "\"'\\") || *text == '#')
 		return config_set_errmsg(errmsg, "must be one word without quotes or backslashes");
 	return config_set_text(slot, text);
 }
