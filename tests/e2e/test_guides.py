@@ -392,7 +392,8 @@ def test_ups(pair):
     pair.write('n1', '/etc/nut/ups.seq', 'ups.status: OL\nTIMER 1\n')
     with Guide(pair, 'fencing.md', 'A UPS with NUT') as guide:
         guide.substitute('usbhid-ups\nport = auto', 'dummy-ups\nport = ups.seq')
-        guide.through('Set up the NUT server')
+        while not guide.blocks[0].text.startswith('apt install nut-client'):
+            guide.step()
         # The nodes have no SSH server.
         pair.write('n2', '/root/copy', pair.path('n1', '/etc/nut/upsmon.conf').read_text())
         guide.substitute('ssh n1 tail -n 2 /etc/nut/upsmon.conf', 'tail -n 2 copy')
