@@ -23,7 +23,9 @@ static bool store_copy(struct witness_kept_copy *entry, const struct config_copy
 		return false;
 	memcpy(data, copy->data, copy->n);
 	free(entry->data);
-	*entry = (struct witness_kept_copy){copy->version, data, copy->n};
+	entry->data = data;
+	entry->n = copy->n;
+	entry->version = copy->version;
 	return true;
 }
 

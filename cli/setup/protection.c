@@ -201,5 +201,5 @@ void protection_print_costs(const struct cluster_plan *plan)
 			"the watchdog resets a node whose holdfastd hangs for %u s. It adds 0 s "
 			"to every failover,\n"
 			"  and %u s once a service relies on it instead of isolation.\n",
-			WATCHDOG_S, 2 * WATCHDOG_S);
+			(unsigned int)WATCHDOG_S, 2U * (unsigned int)WATCHDOG_S);
 }

@@ -40,6 +40,7 @@ PURE_FUNCTIONS = re.compile(
 PURITY_EXCEPTIONS = {
     r'agent/core/(core|reconfigure|snapshot|witness/witness_local)\.c': 'malloc|calloc|free',
     r'hb/.*': 'digest_[a-z]+|explicit_bzero',
+    r'hb/wire/witness_cipher\.c': 'nettle_chacha_poly1305_[a-z_]+',
     r'lib/util/lines\.c': 'explicit_bzero',
     r'lib/util/digest\.c': 'nettle_[a-z0-9_]+|explicit_bzero',
     r'(agent/manager/report|agent/helpers/monitor|lib/status)/.*': 'malloc|calloc|free|'
