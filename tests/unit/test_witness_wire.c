@@ -119,6 +119,7 @@ TEST(heartbeat_has_no_records_and_no_commands)
 		assert_int_equal(decoded.heartbeat.header.n_replies, 0);
 		sent.header.request = (struct request){};
 		sent.header.macs = (struct mac_list){};
+		sent.header.hardware = HARDWARE_ABSENT;
 		assert_same_header(&sent.header, &decoded.heartbeat.header);
 	}
 }
