@@ -483,7 +483,8 @@ static void collect_resource_health(const struct request_context *req)
 			group->undeclared_guest = resource->name;
 		if (!group->exposed_disk && config_is_disk_exposed(config, resource)) {
 			group->exposed_disk = resource->name;
-			group->exposed_by_agent = resource->type->get_mounted_device;
+			group->exposed_by_agent =
+				resource->type && resource->type->get_mounted_device;
 		}
 		if (req->shm->blind_monitors[i])
 			group->blind_monitor = resource->name;

@@ -14,8 +14,9 @@
 #define TAG_BYTES CHACHA_POLY1305_DIGEST_SIZE
 
 static_assert(WITNESS_COPY_NONCE_BYTES == CHACHA_POLY1305_NONCE_SIZE &&
-		      WITNESS_COPY_OVERHEAD ==
-			      WITNESS_COPY_KEY_ID_BYTES + WITNESS_COPY_NONCE_BYTES + TAG_BYTES,
+		      WITNESS_COPY_OVERHEAD - WITNESS_COPY_KEY_ID_BYTES -
+				      WITNESS_COPY_NONCE_BYTES ==
+			      TAG_BYTES,
 	      "include/witness_wire.h knows the sizes of the cipher");
 
 struct cipher_input {

@@ -349,8 +349,8 @@ void standby_check_start_if_due(struct standby_check *check, ha_time now)
 			next = i;
 	}
 	for (uint16_t g = 0; check->unreported && g < config->n_groups; g++)
-		for (uint8_t t = 0; t < STANDBY_TOPIC_COUNT_; t++)
-			report_topic(check, g, t);
+		for (size_t t = 0; t < STANDBY_TOPIC_COUNT_; t++)
+			report_topic(check, g, (uint8_t)t);
 	check->unreported = false;
 	if (check->job || !ha_time_reached(check->idle_until, now))
 		return;

@@ -25,7 +25,7 @@ struct directive_state {
 	uint32_t chosen, change, number;
 	node_mask members, in_record, unusable, out_of_service, successors;
 	uint32_t working_links; /* the working links to `peer`, one bit per link */
-	uint16_t ratio;
+	uint32_t ratio;
 	uint8_t peer;
 	bool follow, stale, maybe_stale, recorded, stays_online, in_maintenance, blocked;
 };
@@ -372,7 +372,7 @@ static void send_directive(struct pg_replica *replica, const struct database_con
 	uint8_t other = state->peer, digest[DIGEST_BYTES];
 	struct postgres_directive directive = {
 		.timeout_ms = (uint32_t)(database->timeout_us / USEC_PER_MSEC),
-		.ratio = state->ratio,
+		.ratio = (uint16_t)state->ratio,
 		.strict = database->strict,
 		.number = state->number,
 		.peer_is_member = node_mask_has(state->members, other),
