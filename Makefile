@@ -92,8 +92,8 @@ HB       := hb/loader hb/udp hb/wire
 DISK     := disk/fs disk/quorum disk/scsi
 CONFIG   := lib/config lib/config/resource
 RESOURCE := lib/resource lib/resource/inspect
-CLI      := cli cli/commands cli/render cli/service cli/service/messages lib/status
-TOOL     := cli/tool cli/service/node cli/service/observer cli/simulate cli/archive
+CLI      := cli cli/commands cli/render cli/service lib/service lib/status
+TOOL     := cli/tool agent/operations/steps agent/helpers/observer cli/simulate cli/archive
 MODULES  := $(addprefix lib/,collect ipc net proc proxy site startup store util varlink x509) $(CONFIG) $(RESOURCE) \
             $(CORE) $(DAEMON) $(MANAGER) $(DRIVERS) $(HELPERS) $(HB) $(DISK) disk/volume fence/agents fence/run \
             $(CLI) $(TOOL) cli/compat cli/setup rest witness
@@ -141,13 +141,13 @@ $(B)/obj/%.bpf.o: %.bpf.c | libraries
 	$(call say,BPF,$<)mkdir -p $(@D); $(BPF_CC) $(BPF_CFLAGS) -MMD -MP -c -o $@ $< && $(BPF_STRIP) -g $@
 $(B)/obj/hb/bpf/object.c: $(B)/obj/hb/bpf/holdfast.bpf.o
 	$(call say,GEN,$@)packaging/embed-file bpf $< hb_bpf_object >$@
-OBSERVER_BPF := $(B)/obj/cli/service/observer/bpf
+OBSERVER_BPF := $(B)/obj/agent/helpers/observer/bpf
 $(OBSERVER_BPF)/object.c: $(OBSERVER_BPF)/writes.bpf.o
 	$(call say,GEN,$@)packaging/embed-file bpf $< writes_bpf_object >$@
 $(B)/obj/hb/bpf/object.o $(OBSERVER_BPF)/object.o: %.o: %.c
 	$(call say,CC,$<)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
 $(B)/lib/libhb-loader.a: $(B)/obj/hb/bpf/object.o
-$(B)/lib/libcli-service-observer.a: $(OBSERVER_BPF)/object.o
+$(B)/lib/libagent-helpers-observer.a: $(OBSERVER_BPF)/object.o
 
 # Type information for the core state, which lets a daemon of a different build read that state in a
 # hot restart (lib/startup/btf_migrate.h). The types must be those of the host, with its C library headers,
@@ -194,7 +194,7 @@ PACEMAKER_TOOLS := attrd_updater cibadmin crm_attribute crm_master crm_mon crm_n
 $(B)/bin/holdfast-ocf: $(B)/obj/agent/drivers/ocf/main.o $(call lib,agent/drivers/ocf lib/varlink lib/proc lib/util)
 	$(Q)mkdir -p $(@D)/pacemaker; for tool in $(PACEMAKER_TOOLS); do ln -sfn ../$(@F) $(@D)/pacemaker/$$tool; done
 	$(call own_link,$(call pkg,--libs libsystemd jansson))
-$(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) cli/service/messages $(addprefix lib/,collect net proc store util varlink) $(CONFIG) $(RESOURCE) fence/run hb/wire $(CORE))
+$(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) lib/service $(addprefix lib/,collect net proc store util varlink) $(CONFIG) $(RESOURCE) fence/run hb/wire $(CORE))
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle libbpf) $(EXPAT_LIBS) $(ZLIB_LIBS))
 $(B)/bin/holdfast-import: cli/import/holdfast-import # loads its modules from its own directory
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
@@ -265,7 +265,7 @@ $(B)/bin/holdfast-sim: $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/*.c) age
 include tests/tests.mk tests/long.mk
 
 # ---- style and tools ----
-SOURCES  := $(wildcard $(foreach d,$(MODULES) disk hb include include/ipc,$(d)/*.[ch]) hb/bpf/*.[ch] cli/service/observer/bpf/*.[ch] tests/*/*.[ch])
+SOURCES  := $(wildcard $(foreach d,$(MODULES) disk hb include include/ipc,$(d)/*.[ch]) hb/bpf/*.[ch] agent/helpers/observer/bpf/*.[ch] tests/*/*.[ch])
 # The compiler's dependency files do not cover the version, which comes from the command line.
 $(patsubst %.c,$(B)/obj/%.o,$(shell grep -l HOLDFAST_VERSION $(filter %.c,$(SOURCES)) /dev/null)) \
   $(B)/obj/agent/work_form.c: packaging/project.mk

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* `holdfast service add`: the directories that do not move with the service. */
 #include "cli/commands/config.h"
-#include "cli/service/layout.h"
+#include "lib/service/layout.h"
 #include "cli/service/service.h"
 #include "cli/text.h"
 #include "include/status.h"

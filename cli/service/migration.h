@@ -8,8 +8,8 @@
  */
 
 #include "cli/cli.h"
-#include "cli/service/layout.h"
-#include "cli/service/messages/message.h"
+#include "lib/service/layout.h"
+#include "lib/service/message.h"
 #include "include/cluster.h"
 #include "include/ipc/volume.h"
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * `holdfast service add` and `service remove`. holdfast-tool computes the new configuration (the
- * plan; cli/service/node/plan.c), and `config apply` installs it on all nodes or on none.
+ * plan; cli/tool/service_plan.c), and `config apply` installs it on all nodes or on none.
  */
 #include "cli/call.h"
 #include "cli/commands/change.h"

@@ -9,7 +9,7 @@
  */
 
 #include "cli/cli.h"
-#include "cli/service/messages/message.h"
+#include "lib/service/message.h"
 #include "cli/service/migration.h"
 #include "lib/util/time.h"
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * `holdfast service check` and `service sync`. Each standby compares itself with the owner and
- * fetches the files itself (cli/service/node/standby.c), so no content passes through this command.
+ * fetches the files itself (agent/operations/steps/standby.c), so no content passes through this
+ * command.
  */
 #include "cli/call.h"
 #include "cli/commands/change.h"

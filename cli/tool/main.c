@@ -3,6 +3,8 @@
  * holdfast-tool performs the file operations of holdfast(8). The first argument selects the
  * subcommand.
  */
+#include "agent/helpers/observer/observer.h"
+#include "agent/operations/steps/steps.h"
 #include "cli/tool/tools.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"

@@ -2,20 +2,9 @@
 #ifndef HF_CLI_TOOL_TOOLS_H
 #define HF_CLI_TOOL_TOOLS_H
 
-#include <err.h>
-#include <jansson.h>
-#include <sysexits.h>
+#include "lib/util/alloc.h"
 
-/*
- * Returns `memory`, or exits if it is NULL because an allocation has failed. This program has
- * nothing to clean up, so other fatal errors simply use errx().
- */
-static inline void *check_alloc(void *memory)
-{
-	if (!memory)
-		err(EX_OSERR, "cannot allocate memory");
-	return memory;
-}
+#include <jansson.h>
 
 struct config;
 #define CONFIG_EDIT_ERRMSG_SIZE 600
@@ -85,25 +74,6 @@ int settings_main(int argc, char **argv);
  * unit has passed. It adds the keys for parking and the monitors.
  */
 int service_plan_main(int argc, char **argv);
-/*
- * The subcommand `unit` reads the parameters of the method UnitStep, and prints its output
- * (cli/service/node/step.c).
- */
-int unit_step_main(int argc, char **argv);
-/*
- * The subcommand `containers UNIT` fails if no container of the unit runs, or if one is paused or
- * has ended with an error. Monitors in users' configurations call it, so it must stay compatible.
- */
-int container_check_main(int argc, char **argv);
-/* `copy-stamp SOCKET UNIT` advances the stamp of a timer to that of the other nodes (G39d). */
-int timer_copy_stamp_main(int argc, char **argv);
-/*
- * `copy` copies a directory to a disk or volume, or deletes that copy. $COPY has the input of the
- * step "begin-copy".
- */
-int migrate_copy_main(int argc, char **argv);
-/* The subcommand `observe` runs until the daemon ends it (include/ipc/observer.h). */
-int observer_main(int argc, char **argv);
 /*
  * The subcommand `install FILE [CONFIG]` validates FILE and replaces CONFIG with it, provided that
  * no agent is running.

@@ -6,10 +6,10 @@ import re
 import textwrap
 from pathlib import Path
 
-PROFILES = Path(__file__).parents[2] / 'cli/service/profiles'
+PROFILES = Path(__file__).parents[2] / 'agent/operations/profiles'
 STRING = r'"(?:[^"\\]|\\.)*"'
 INTRODUCTION = """\
-<!-- Generated from cli/service/profiles by `make application-page`. Do not edit. -->
+<!-- Generated from agent/operations/profiles by `make application-page`. Do not edit. -->
 # Applications
 
 This page lists the command that protects each application, and its limits. Install the package on

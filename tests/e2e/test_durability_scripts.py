@@ -38,7 +38,7 @@ class Node:
         return sh('unshare', '--mount', 'sh', '-ec', PRIVATE_ETC, script, cwd=self.directory).stdout
 
     def test(self, command):
-        return self.run(f'sh {TOP}/cli/service/profiles/{command}')
+        return self.run(f'sh {TOP}/agent/operations/profiles/{command}')
 
     def correct(self, findings):
         commands = re.findall(r'(?m)^  (.*)', findings)

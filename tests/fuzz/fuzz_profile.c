@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Fuzzes the parser of application profiles. It returns a profile with units, or a message. */
-#include "cli/service/node/application.h"
+#include "agent/operations/steps/application.h"
 
 #include <assert.h>
 #include <string.h>

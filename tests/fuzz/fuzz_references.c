@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Fuzzes the search for paths in a configuration file. It returns only full paths from the text. */
-#include "cli/service/node/standby.h"
+#include "agent/operations/steps/standby.h"
 
 #include <assert.h>
 #include <string.h>

@@ -4,7 +4,7 @@
 
 /* For tests of steps that run as root: private mounts, and a child process for each step. */
 
-#include "cli/service/node/application.h"
+#include "agent/operations/steps/application.h"
 #include "tests/unit/support.h"
 
 #include <sched.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests the parser of application profiles. */
-#include "cli/service/node/application.h"
+#include "agent/operations/steps/application.h"
 #include "lib/util/file.h"
 #include "tests/unit/test.h"
 
@@ -12,7 +12,7 @@ TEST(shipped_profiles_are_valid)
 {
 	_cleanup_(globfree) glob_t files = {0};
 
-	assert_int_equal(glob("cli/service/profiles/*.conf", 0, NULL, &files), 0);
+	assert_int_equal(glob("agent/operations/profiles/*.conf", 0, NULL, &files), 0);
 	for (size_t i = 0; i < files.gl_pathc; i++) {
 		_cleanup_free_ char *text = NULL;
 		char errmsg[PROFILE_ERRMSG_SIZE];

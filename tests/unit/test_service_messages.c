@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The conversion of the messages that the `service` commands exchange with the nodes. */
-#include "cli/service/messages/message.h"
+#include "lib/service/message.h"
 #include "tests/unit/action_log.h"
 #include "tests/unit/test.h"
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* What the observer concludes from a written file (G16d). See also tests/e2e/test_observer.py. */
-#include "cli/service/observer/observer.h"
+#include "agent/helpers/observer/observer.h"
 #include "tests/unit/step_fixture.h"
 
 static struct observed_service service = {.resource = "app", .unit = "app.service"};

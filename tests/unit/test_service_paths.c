@@ -3,7 +3,7 @@
  * How root treats paths that another account controls, in `holdfast service check` and `sync`
  * (G16c). In each test, "private" belongs to root and "home" to the account "nobody".
  */
-#include "cli/service/node/standby.h"
+#include "agent/operations/steps/standby.h"
 #include "lib/util/hex.h"
 #include "tests/unit/action_log.h"
 #include "tests/unit/fake.h"

@@ -4,7 +4,7 @@
  * (G16c), and those that ask a container engine. The owner's replies, the list of the local files,
  * systemd and all commands are faked.
  */
-#include "cli/service/node/standby.h"
+#include "agent/operations/steps/standby.h"
 #include "include/varlink.h"
 #include "tests/unit/action_log.h"
 #include "tests/unit/fake.h"

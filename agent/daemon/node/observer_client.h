@@ -3,7 +3,7 @@
 #define HF_AGENT_DAEMON_NODE_OBSERVER_CLIENT_H
 
 /*
- * Supervises the observer of this node's services (cli/service/observer), turns its findings into
+ * Supervises the observer of this node's services (agent/helpers/observer), turns its findings into
  * events, and derives the unprotected data of all nodes from such events (G16d).
  */
 

@@ -4,7 +4,7 @@
 
 /*
  * Periodically rehearses the start of the services for which this node is a standby, and compares
- * them with the owner's (G16c). holdfast-tool does the work (cli/service/node/standby.c).
+ * them with the owner's (G16c). holdfast-tool does the work (agent/operations/steps/standby.c).
  */
 
 #include "agent/daemon/context.h"
@@ -46,8 +46,8 @@ void standby_check_apply_event(struct standby_check *check, const struct event *
 const char *standby_check_get_failure(const struct standby_check *check, uint16_t group);
 
 /*
- * Returns the "context" of a unit's steps (cli/service/node/standby.h), which is empty if the unit
- * is not a resource. Returns NULL if memory is short.
+ * Returns the "context" of a unit's steps (agent/operations/steps/standby.h), which is empty if the
+ * unit is not a resource. Returns NULL if memory is short.
  */
 json_t *standby_check_describe_unit(const struct daemon_context *ctx, const char *unit);
 

@@ -1,0 +1,745 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The steps that check a standby (G16c). */
+#include "agent/operations/steps/standby.h"
+#include "include/config_mounts.h"
+#include "include/event.h"
+#include "lib/proc/cgroup.h"
+#include "lib/util/address.h"
+#include "lib/util/file.h"
+#include "lib/util/local_path.h"
+#include "lib/util/port.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <systemd/sd-daemon.h>
+
+#define REPLY_BYTES  (40 * 1024)
+#define TIMES_BYTES  100 /* what newer_mark_findings() adds to a finding */
+#define ACCEPTED_MAX 4096
+
+struct report {
+	const struct standby *s;
+	struct file_list theirs;
+	struct finding **findings;
+	size_t n;
+	json_t *accepted; /* the IDs */
+	bool compared;	  /* the owner has answered */
+};
+
+/* ---- findings ---- */
+
+static const char *get_accepted_path(const struct standby *s, char ret[static PATH_MAX])
+{
+	(void)snprintf(ret, PATH_MAX, "%s/accepted-%s", s->state_directory, s->unit);
+	return ret;
+}
+
+static json_t *load_accepted(const struct standby *s)
+{
+	char path[PATH_MAX];
+
+	return json_load_file(get_accepted_path(s, path), 0, NULL) ?: check_alloc(json_array());
+}
+
+static json_t *accept_findings(const struct standby *s, const json_t *input)
+{
+	json_auto_t *accepted = load_accepted(s);
+	_cleanup_free_ char *text = NULL;
+	char path[PATH_MAX];
+	const json_t *id;
+	int r;
+
+	field_each (id, input, "ids")
+		if (json_is_string(id) && !string_array_contains(accepted, json_string_value(id)))
+			(void)json_array_append_new(accepted, json_deep_copy(id));
+	while (json_array_size(accepted) > ACCEPTED_MAX)
+		(void)json_array_remove(accepted, 0);
+	text = check_alloc(json_dumps(accepted, JSON_COMPACT));
+	/* The IDs are derived from the files' contents, so only root may read them. */
+	(void)close(open(get_accepted_path(s, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+	r = file_write_atomic(path, text, strlen(text), NULL);
+	if (r < 0)
+		step_fail("cannot write %s: %s", path, strerror(-r));
+	return json_pack("{s:b}", "standby_changed", true);
+}
+
+struct finding *finding_new(enum finding_kind kind, const char *format, ...)
+{
+	struct finding *finding = check_alloc(calloc(1, sizeof *finding));
+	va_list args;
+
+	finding->kind = kind;
+	va_start(args, format);
+	(void)vsnprintf(finding->text, sizeof finding->text, format, args);
+	va_end(args);
+	return finding;
+}
+
+/* Takes ownership of `finding`. `subject` says what was compared, without naming a node. */
+static void add_finding(struct report *r, struct finding *finding, const char *subject,
+			const json_t *ours, const json_t *theirs)
+{
+	char states[2][FINGERPRINT_SIZE];
+	json_auto_t *all = NULL;
+	bool swap;
+
+	fingerprint_json(ours, states[0]);
+	fingerprint_json(theirs, states[1]);
+	swap = strcmp(states[0], states[1]) > 0;
+	all = json_pack("[s, s, s]", subject, states[swap], states[!swap]);
+	fingerprint_json(all, finding->id);
+	finding->accepted = string_array_contains(r->accepted, finding->id) ||
+			    string_array_contains(r->accepted, finding->acceptance_id);
+	r->findings = check_alloc(reallocarray(r->findings, r->n + 1, sizeof(struct finding *)));
+	r->findings[r->n++] = finding;
+}
+
+static json_t *finding_to_json(const struct finding *f)
+{
+	static const char *const kinds[] = {"obstacle", "difference", "note", "risk"};
+	static const char *const actions[] = {NULL, "add", "remove", "replace"};
+	json_t *result =
+		json_pack("{s:s, s:o, s:s, s:b}", "kind", kinds[f->kind], "text",
+			  status_string_to_json(f->text), "id", f->id, "accepted", f->accepted);
+
+	if (*f->detail)
+		(void)json_object_set_new(result, "detail", status_string_to_json(f->detail));
+	if (*f->acceptance_id)
+		(void)json_object_set_new(result, "acceptance_id", json_string(f->acceptance_id));
+	if (f->rehearsed)
+		(void)json_object_set_new(result, "rehearsed", json_true());
+	if (f->exposes)
+		(void)json_object_set_new(result, "exposes", json_string(f->file->path));
+	if (f->action != ACTION_NONE)
+		(void)json_object_update_new(
+			result, json_pack("{s:s, s:s, s:b, s:b, s:b}", "path", f->file->path,
+					  "action", actions[f->action], "guessed",
+					  f->file->guessed || f->kind == FINDING_NOTE,
+					  "same_content", f->same_content, "opens", f->opens));
+	if (f->edit != EDIT_UNKNOWN)
+		(void)json_object_set_new(result, "newer", json_boolean(f->edit == EDIT_HERE));
+	if (f->edited_wall_us)
+		(void)json_object_set_new(result, "edited_wall_us",
+					  json_integer(f->edited_wall_us));
+	return result;
+}
+
+/* ---- differences ---- */
+
+/* Returns whether an account has a permission on our directory that it lacks on the owner's. */
+static bool admits_more_accounts(const struct entry *ours, const struct entry *theirs)
+{
+	mode_t allowed = theirs->mode & S_IRWXO;
+
+	if (ours->type != ENTRY_DIRECTORY || theirs->type != ENTRY_DIRECTORY)
+		return false;
+	if (strcmp(ours->user, theirs->user) != 0 && strcmp(ours->user, "root") != 0)
+		return true;
+	allowed |= allowed << 3; /* Our group may do what all accounts may do there. */
+	if (strcmp(ours->group, theirs->group) == 0)
+		allowed |= theirs->mode & S_IRWXG;
+	return ours->mode & (S_IRWXG | S_IRWXO) & ~allowed;
+}
+
+static const char *get_source_name(const struct standby *s)
+{
+	return s->source ?: "the owner";
+}
+
+/* Returns whether only root can enter one of the directories above `path` on this node. */
+static bool is_below_private_directory(const struct standby *s, const char *path)
+{
+	_cleanup_free_ char *above = check_alloc(strdup(path));
+
+	for (char *slash; (slash = strrchr(above, '/'));) {
+		struct entry entry;
+
+		*slash = '\0';
+		entry = entry_read_path(s, above, NULL);
+		if (strcmp(entry.user, "root") == 0 && !(entry.mode & (S_IXGRP | S_IXOTH)))
+			return true;
+	}
+	return false;
+}
+
+static struct finding *describe_difference(const struct standby *s, const struct entry *ours,
+					   const struct file *file)
+{
+	const struct entry *theirs = &file->entry;
+	const char *path = file->path, *source = get_source_name(s);
+	struct finding *f = finding_new(FINDING_DIFFERENCE, "%s differs", path);
+
+	f->file = file;
+	f->action = ACTION_REPLACE;
+	f->opens = admits_more_accounts(theirs, ours);
+	if (ours->type == ENTRY_ABSENT) {
+		(void)snprintf(f->text, sizeof f->text, "%s is missing", path);
+		f->action = ACTION_ADD;
+	} else if (theirs->type == ENTRY_ABSENT) {
+		(void)snprintf(f->text, sizeof f->text, "%s is not on %s", path, source);
+		f->action = ACTION_REMOVE;
+	} else if (admits_more_accounts(ours, theirs)) {
+		(void)snprintf(f->text, sizeof f->text, "%s admits more accounts than on %s", path,
+			       source);
+		f->exposes = true;
+	} else if (strcmp(ours->content, theirs->content) == 0) {
+		(void)snprintf(f->text, sizeof f->text, "%s has another owner or mode", path);
+		f->same_content = true;
+	}
+	return f;
+}
+
+/* `own` is the file in this node's manifest, or NULL. */
+static void compare_file(struct report *r, const struct file *own, const struct file *file)
+{
+	const struct entry ours = entry_read_path(r->s, file->path, NULL);
+	json_auto_t *our_state = entry_to_json(&ours), *their_state = entry_to_json(&file->entry);
+	/* Such a directory may have the files of other software, so a copy never changes it. */
+	bool is_shared = file->ancestor && ours.type != ENTRY_ABSENT;
+	struct finding *finding;
+
+	if (entry_equal(&ours, &file->entry))
+		return;
+	if (is_shared && (!admits_more_accounts(&ours, &file->entry) ||
+			  is_below_private_directory(r->s, file->path)))
+		return;
+	finding = describe_difference(r->s, &ours, file);
+	if (is_shared)
+		finding->action = ACTION_NONE;
+	if (file->generated && own && own->generated && !finding->same_content) {
+		finding->kind = FINDING_NOTE;
+		(void)snprintf(finding->text, sizeof finding->text,
+			       "each node has generated its own %s", file->path);
+	}
+	/* An argument of the command may be a file that the service keeps changing. */
+	if (file->argument && ours.type != ENTRY_ABSENT)
+		fingerprint_data(file->path, strlen(file->path), finding->acceptance_id);
+	add_finding(r, finding, file->path, our_state, their_state);
+}
+
+/* Returns the mount point of the nearest path that a manifest lists, or "" for the root. */
+static const char *find_listed_mount(const struct file_list *files, const char *path)
+{
+	_cleanup_free_ char *name = check_alloc(strdup(path));
+
+	for (char *slash; (slash = strrchr(name, '/')); *slash = '\0') {
+		const struct file *file = file_list_find(files, name);
+
+		if (file && file->listed)
+			return file->mount;
+	}
+	return "";
+}
+
+/*
+ * A script or an OCF agent may have mounted a shared disk on the owner alone. A copy from the owner
+ * would write its files into the empty mount point, and a copy to the owner would remove them.
+ */
+static bool is_on_owners_disk(const struct report *r, const struct file_list *ours,
+			      const char *path)
+{
+	const char *mount = find_listed_mount(&r->theirs, path);
+
+	if (r->s->source && strcmp(mount, find_listed_mount(ours, path)) != 0)
+		return true;
+	return *mount && !path_is_mount_point(mount);
+}
+
+static void compare_files(struct report *r, const struct file_list *ours)
+{
+	for (size_t i = 0; i < r->theirs.n; i++) {
+		const struct file *file = r->theirs.files[i];
+		const struct file *own = file_list_find(ours, file->path);
+
+		if (own && entry_equal(&own->entry, &file->entry))
+			continue;
+		if (!is_on_owners_disk(r, ours, file->path))
+			compare_file(r, own, file);
+	}
+}
+
+static void compare_packages(struct report *r, const json_t *ours, json_t *theirs)
+{
+	const char *name;
+	json_t *version;
+
+	json_object_foreach (theirs, name, version) {
+		const json_t *own = json_object_get(ours, name);
+
+		if (!json_equal(own, version))
+			add_finding(r,
+				    finding_new(FINDING_DIFFERENCE,
+						"package %s is %s instead of %s", name,
+						json_string_value(own) ?: "missing",
+						json_string_value(version) ?: ""),
+				    name, own, version);
+	}
+}
+
+static void compare_accounts(struct report *r, json_t *theirs)
+{
+	const char *name;
+	json_t *ids;
+
+	json_object_foreach (theirs, name, ids) {
+		json_auto_t *own = account_describe(name);
+		struct finding *finding;
+
+		if (!json_object_size(ids) || json_equal(own, ids))
+			continue;
+		if (json_object_size(own))
+			finding = finding_new(
+				FINDING_DIFFERENCE,
+				"account %s has the IDs %lld:%lld instead of %lld:%lld", name,
+				field_get_int(own, "uid"), field_get_int(own, "gid"),
+				field_get_int(ids, "uid"), field_get_int(ids, "gid"));
+		else
+			finding = finding_new(FINDING_DIFFERENCE, "account %s is missing", name);
+		add_finding(r, finding, name, own, ids);
+	}
+}
+
+/* ---- a second copy ---- */
+
+/* Stores the name of a process's service unit, or "" if it is in none. */
+static const char *get_service_of(pid_t pid, char ret[static PATH_MAX])
+{
+	char path[PATH_MAX], *rest = path;
+	const char *name;
+
+	*ret = '\0';
+	if (!cgroup_get_process_path(pid, path) || strncmp(path, "/user.slice/", 12) == 0)
+		return ret;
+	while (!*ret && (name = strsep(&rest, "/")))
+		if (unit_has_suffix(name, ".service"))
+			(void)snprintf(ret, PATH_MAX, "%s", name);
+	return ret;
+}
+
+static bool is_managed(const struct standby *s, pid_t pid)
+{
+	char unit[PATH_MAX];
+
+	(void)get_service_of(pid, unit);
+	for (char **managed = s->units; *managed; managed++)
+		if (strcmp(*managed, unit) == 0)
+			return true;
+	return strcmp(unit, "holdfast.service") == 0;
+}
+
+static bool find_port_holder(struct report *r, const json_t *owner)
+{
+	const json_t *listener;
+
+	field_each (listener, owner, "listeners") {
+		const struct listening_socket theirs = message_decode(listening_socket, listener);
+		unsigned int port = (unsigned int)theirs.port;
+		struct sockaddr_storage address;
+		struct port_holder holder;
+		json_auto_t *name = NULL;
+
+		if (address_parse(theirs.address, &address) < 0)
+			continue;
+		address_set_port(&address, (uint16_t)port);
+		if (port_find_holder(!theirs.udp, &address, &holder) < 0 || !holder.pid ||
+		    is_managed(r->s, holder.pid))
+			continue;
+		name = status_string_to_json(holder.name);
+		add_finding(r,
+			    finding_new(FINDING_OBSTACLE, "%s (process %d) has port %u outside %s",
+					holder.name, holder.pid, port, r->s->unit),
+			    "port", listener, name);
+		return true;
+	}
+	return false;
+}
+
+/* Another service may run the same command for its own purpose, and so may a container. */
+static void find_same_process(struct report *r, const json_t *process)
+{
+	_cleanup_(globfree) glob_t namespaces = {0};
+	char fingerprint[FINGERPRINT_SIZE], unit[PATH_MAX];
+	struct stat own, st;
+
+	if (stat("/proc/self/ns/pid", &own) == 0)
+		(void)glob("/proc/[0-9]*/ns/pid", GLOB_NOSORT, NULL, &namespaces);
+	for (size_t i = 0; i < namespaces.gl_pathc; i++) {
+		pid_t pid = (pid_t)strtol(namespaces.gl_pathv[i] + strlen("/proc/"), NULL, 10);
+
+		if (stat(namespaces.gl_pathv[i], &st) < 0 || st.st_ino != own.st_ino ||
+		    (*get_service_of(pid, unit) && !strstr(unit, "cron")) ||
+		    !process_get_fingerprint(pid, fingerprint) ||
+		    strcmp(fingerprint, json_string_value(process) ?: "") != 0)
+			continue;
+		add_finding(r,
+			    finding_new(FINDING_OBSTACLE, "process %d is a second copy of %s", pid,
+					r->s->unit),
+			    "process", process, NULL);
+		return;
+	}
+}
+
+/* ---- the steps ---- */
+
+static void find_obstacles(struct report *r, const struct manifest *manifest, const json_t *owner)
+{
+	json_auto_t *files = file_list_to_json(&manifest->files);
+	const enum containers_state containers = container_get_state(r->s->unit);
+	struct finding *finding;
+
+	if (containers == CONTAINERS_RUNNING)
+		add_finding(r,
+			    finding_new(FINDING_OBSTACLE, "a container of %s runs outside the unit",
+					r->s->unit),
+			    "container", NULL, NULL);
+	else if (containers == CONTAINERS_UNKNOWN)
+		add_finding(r,
+			    finding_new(FINDING_OBSTACLE,
+					"the container engine of %s does not answer", r->s->unit),
+			    "engine", NULL, NULL);
+	else if (owner && !find_port_holder(r, owner))
+		find_same_process(r, json_object_get(owner, "process"));
+	finding = rehearse_start(r->s, manifest);
+	if (!finding)
+		return;
+	finding->rehearsed = true;
+	add_finding(r, finding, finding->text, files, NULL);
+}
+
+/* Takes ownership of `lines`. */
+static void add_risk(struct report *r, json_t *lines)
+{
+	if (json_array_size(lines))
+		add_finding(
+			r,
+			finding_new(FINDING_RISK, "the settings of %s can lose writes", r->s->unit),
+			"risk", lines, NULL);
+	json_decref(lines);
+}
+
+static bool has_finding(const struct report *r, enum finding_kind kind)
+{
+	for (size_t i = 0; i < r->n; i++)
+		if (r->findings[i]->kind == kind)
+			return true;
+	return false;
+}
+
+static void report_free(const struct report *r)
+{
+	for (size_t i = 0; i < r->n; i++)
+		free(r->findings[i]);
+	free(r->findings);
+	file_list_free(&r->theirs);
+	json_decref(r->accepted);
+}
+
+static bool has_files_to_copy(const struct report *r)
+{
+	for (size_t i = 0; i < r->n; i++)
+		if (r->findings[i]->action != ACTION_NONE && r->findings[i]->kind != FINDING_NOTE &&
+		    !r->findings[i]->accepted)
+			return true;
+	return false;
+}
+
+static struct report make_report(const struct standby *s, bool with_obstacles)
+{
+	struct report r = {.s = s, .accepted = load_accepted(s)};
+	_cleanup_(manifest_free) struct manifest manifest = {0};
+	const struct timespec began = newer_read_file_clock();
+	json_auto_t *owner = NULL;
+	const char *failure;
+
+	manifest_collect(s, &manifest);
+	owner = owner_fetch_description(s, &manifest.files, &r.theirs);
+	failure = manifest.truncated ? "it has too many files" : field_get_string(owner, "failure");
+	r.compared = owner && (*failure || owner_look_up(s, &manifest.files, &r.theirs));
+	/* A clone runs here anyway, and another running unit is stopped or adopted (G22). */
+	if (with_obstacles && !s->clone && !unit_is_running(s->unit))
+		find_obstacles(&r, &manifest, owner);
+	if (with_obstacles)
+		add_risk(&r, risk_test_settings(s, &manifest));
+	if (!r.compared)
+		return r;
+	if (*failure) {
+		add_finding(&r,
+			    finding_new(FINDING_DIFFERENCE, "%s cannot be compared: %s", s->unit,
+					failure),
+			    "failure", json_object_get(owner, "failure"), NULL);
+	} else {
+		compare_files(&r, &manifest.files);
+		if (!has_files_to_copy(&r))
+			newer_record_match(s, began);
+		if (with_obstacles && has_finding(&r, FINDING_DIFFERENCE) &&
+		    !has_finding(&r, FINDING_RISK))
+			add_risk(&r, risk_ask_owner(s));
+	}
+	compare_packages(&r, manifest.packages, json_object_get(owner, "packages"));
+	compare_accounts(&r, json_object_get(owner, "accounts"));
+	return r;
+}
+
+/* Returns the text of the first unaccepted finding of a kind, which fits into an event. */
+static json_t *summarize_kind(const struct report *r, enum finding_kind kind)
+{
+	const char *text = "";
+	char more[32] = "", summary[PATH_MAX];
+	size_t n = 0, room;
+
+	for (size_t i = 0; i < r->n; i++)
+		if (r->findings[i]->kind == kind && !r->findings[i]->accepted && n++ == 0)
+			text = r->findings[i]->text;
+	if (n > 1)
+		(void)snprintf(more, sizeof more, ", and %zu more", n - 1);
+	/* The end of a path says more than its beginning. */
+	room = EVENT_TEXT_SIZE - 1 - strlen(more);
+	while (*text == '/' && strlen(text) > room && strchr(text + 1, '/'))
+		text = strchr(text + 1, '/');
+	(void)snprintf(summary, sizeof summary, "%s%s", text, more);
+	return status_string_to_json(summary);
+}
+
+/* For holdfastd, which shows these texts to all roles. A missing text is unknown. */
+static json_t *summarize_standby(const struct standby *s, const json_t *)
+{
+	_cleanup_(report_free) const struct report r = make_report(s, true);
+
+	return json_pack("{s:o, s:o, s:o*}", "obstacle", summarize_kind(&r, FINDING_OBSTACLE),
+			 "risk", summarize_kind(&r, FINDING_RISK), "difference",
+			 r.compared ? summarize_kind(&r, FINDING_DIFFERENCE) : NULL);
+}
+
+/* For `service add --accept-data-loss`. */
+static json_t *accept_risks(const struct standby *s, const json_t *)
+{
+	_cleanup_(report_free) struct report r = {.s = s};
+	json_auto_t *input = NULL;
+
+	add_risk(&r, risk_test_settings(s, &(struct manifest){0}));
+	input = json_pack("{s:[s*]}", "ids", r.n ? r.findings[0]->id : NULL);
+	return accept_findings(s, input);
+}
+
+/* A missing directory above a selected path is selected too. */
+static bool is_selected(const struct finding *finding, const json_t *input)
+{
+	const char *own = finding->action == ACTION_NONE ? "" : finding->file->path;
+	const json_t *path;
+
+	field_each (path, input, "paths") {
+		const char *named = json_string_value(path) ?: "-";
+
+		if (strcmp(own, named) == 0 || config_path_is_inside(own, named) ||
+		    (finding->action == ACTION_ADD && config_path_is_inside(named, own)))
+			return true;
+	}
+	return !json_array_size(field_get_array(input, "paths"));
+}
+
+/* The reply has room for about 120 findings. "next" is the "offset" of the following ones, or 0. */
+static json_t *check_standby(const struct standby *s, const json_t *input)
+{
+	_cleanup_(report_free) const struct report r =
+		make_report(s, !field_get_bool(input, "only_files"));
+	_cleanup_free_ struct finding **shown =
+		check_alloc(calloc(r.n + 1, sizeof(struct finding *)));
+	size_t next = (size_t)field_get_int(input, "offset"), n = 0;
+	json_t *page = json_array();
+
+	for (size_t bytes = 0; bytes < REPLY_BYTES && next < r.n; next++) {
+		json_auto_t *encoded = finding_to_json(r.findings[next]);
+
+		if (!is_selected(r.findings[next], input))
+			continue;
+		bytes += json_dumpb(encoded, NULL, 0, JSON_ENSURE_ASCII) + TIMES_BYTES;
+		shown[n++] = r.findings[next];
+	}
+	newer_mark_findings(s, shown, n);
+	for (size_t i = 0; i < n; i++)
+		(void)json_array_append_new(page, finding_to_json(shown[i]));
+	return json_pack("{s:o, s:i, s:b, s:s*}", "findings", page, "next",
+			 next < r.n ? (int)next : 0, "compared", r.compared, "source", s->source);
+}
+
+/* Fails the step if one of the copies relies on `directory`, which stays too open. */
+static void refuse_copies_into(const struct standby *s, const char *directory,
+			       const struct file_list *wanted)
+{
+	for (size_t i = 0; i < wanted->n; i++) {
+		const char *path = wanted->files[i]->path;
+		mode_t mode = wanted->files[i]->entry.mode;
+
+		if (mode & (S_IRWXG | S_IRWXO) && config_path_is_inside(path, directory))
+			step_fail("%s was not copied, because %s admits more accounts than on %s. "
+				  "Restrict that directory first",
+				  path, directory, get_source_name(s));
+	}
+}
+
+/* Returns why the unit would not start with this node's present files, or "". */
+static const char *find_start_obstacle(const struct standby *s)
+{
+	_cleanup_(manifest_free) struct manifest manifest = {0};
+	_cleanup_free_ struct finding *finding = NULL;
+
+	manifest_collect(s, &manifest);
+	finding = rehearse_start(s, &manifest);
+	return message_keep_text(finding && finding->kind == FINDING_OBSTACLE ? finding->text : "");
+}
+
+static json_t *rehearse_files(const struct standby *s, const json_t *)
+{
+	return message_json(rehearsal_report, .obstacle = find_start_obstacle(s));
+}
+
+struct copy_trial {
+	bool changes_units, has_passed; /* The latter is about the files before the copy. */
+	const char *obstacle;
+};
+
+static void reload_changed_units(const struct copy_trial *trial)
+{
+	if (trial->changes_units)
+		(void)sd_bus_call_method(unit_get_bus(), MANAGER_NAME, "/org/freedesktop/systemd1",
+					 MANAGER_NAME ".Manager", "Reload", NULL, NULL, "");
+}
+
+/* Files that pass on their own node can fail here, above all if only some of them are copied. */
+static bool may_keep_copies(const struct standby *s, void *userdata)
+{
+	struct copy_trial *trial = userdata;
+
+	reload_changed_units(trial);
+	trial->obstacle = trial->has_passed ? find_start_obstacle(s) : "";
+	return !*trial->obstacle;
+}
+
+/* Copies only what the preview has shown: a file that has changed since then has another ID. */
+static json_t *sync_standby(const struct standby *s, const json_t *input)
+{
+	_cleanup_(report_free) const struct report r = make_report(s, false);
+	_cleanup_(file_list_free) struct file_list wanted = {0};
+	const json_t *ids = field_get_array(input, "ids");
+	struct copy_trial trial = {0};
+	char backup[PATH_MAX];
+
+	for (size_t i = 0; i < r.n; i++) {
+		const struct finding *f = r.findings[i];
+
+		if (f->action == ACTION_NONE || !string_array_contains(ids, f->id))
+			continue;
+		file_list_add(&wanted, f->file->path)->entry = f->file->entry;
+		trial.changes_units |= strstr(f->file->path, "/systemd/") != NULL;
+	}
+	if (wanted.n != json_array_size(ids))
+		step_fail("%s. Repeat this command", r.compared ? "the files have changed meanwhile"
+								: "the owner has not answered");
+	for (size_t i = 0; i < r.n; i++)
+		if (r.findings[i]->exposes && !string_array_contains(ids, r.findings[i]->id))
+			refuse_copies_into(s, r.findings[i]->file->path, &wanted);
+	trial.has_passed =
+		strcmp(unit_get_string(s->unit, UNIT_INTERFACE, "LoadState"), "loaded") == 0 &&
+		!*find_start_obstacle(s);
+	if (!sync_apply(s, &wanted, may_keep_copies, &trial, backup)) {
+		reload_changed_units(&trial);
+		step_fail("the previous files were restored, because the service would not start "
+			  "with the copies (%s). Correct the files on %s, or copy all that differ",
+			  trial.obstacle, get_source_name(s));
+	}
+	return json_pack("{s:s, s:b}", "backup", backup, "standby_changed", true);
+}
+
+static const struct {
+	const char *name;
+	json_t *(*run)(const struct standby *s, const json_t *input);
+	bool requested;
+} steps[] = {
+	{"summarize-standby", summarize_standby, false},
+	{"check-standby", check_standby, true},
+	{"sync-standby", sync_standby, true},
+	{"rehearse", rehearse_files, true},
+	{"accept-findings", accept_findings, true},
+	{"accept-risks", accept_risks, true},
+	{"find-setting", setting_find_address, true},
+	{"describe", owner_describe, false},
+	{"read-file", sync_read_file, false},
+	{"describe-risks", risk_describe, false},
+	{"describe-times", newer_read_times, false},
+};
+
+static size_t find_step(const char *name)
+{
+	size_t i = 0;
+
+	while (i < sizeof steps / sizeof *steps && strcmp(steps[i].name, name) != 0)
+		i++;
+	return i;
+}
+
+bool standby_has_step(const char *step)
+{
+	return find_step(step) < sizeof steps / sizeof *steps;
+}
+
+/* The list ends with NULL, and is never freed. */
+static char **read_list(const json_t *context, const char *key)
+{
+	size_t n = json_array_size(field_get_array(context, key));
+	char **list = check_alloc(calloc(n + 1, sizeof *list));
+	const json_t *item;
+
+	field_each (item, context, key)
+		list[item_i] = check_alloc(strdup(json_string_value(item) ?: ""));
+	return list;
+}
+
+/* Each mount point is resolved without entering those before it. */
+static char **resolve_mounts(const json_t *context)
+{
+	size_t n = 0, size = json_array_size(field_get_array(context, "mount_points"));
+	char **mounts = check_alloc(calloc(size + 1, sizeof *mounts));
+	const json_t *point;
+	char real[PATH_MAX];
+
+	field_each (point, context, "mount_points")
+		if (local_path_resolve(mounts, json_string_value(point), real))
+			mounts[n++] = check_alloc(strdup(real));
+	return mounts;
+}
+
+json_t *standby_run_step(const char *unit, const char *step, const json_t *parameters)
+{
+	const json_t *context = field_get_object(parameters, "context");
+	const json_t *input = field_get_object(parameters, "input");
+	static struct standby s; /* keeps its lists until the program exits */
+
+	if (!json_object_size(context))
+		step_fail("%s is not a resource of the cluster", unit);
+	if (sd_booted() == 0)
+		return json_object();
+	s = (struct standby){.unit = unit,
+			     .profile = profile_find(unit, false),
+			     .owner = field_get_string(context, "owner"),
+			     .source = json_string_value(json_object_get(input, "source")),
+			     .socket = field_get_string(context, "socket"),
+			     .run_directory = field_get_string(context, "run_directory"),
+			     .state_directory = field_get_string(context, "state_directory"),
+			     .key_file = field_get_string(context, "key_file"),
+			     .mounts = resolve_mounts(context),
+			     .addresses = read_list(context, "addresses"),
+			     .units = read_list(context, "units"),
+			     .compared_paths = read_list(context, "compared_paths"),
+			     .local_directories = read_list(context, "local_directories"),
+			     .clone = field_get_bool(context, "clone"),
+			     .has_storage = field_get_bool(context, "has_storage"),
+			     .provided = field_get_bool(context, "provided"),
+			     .requested = steps[find_step(step)].requested};
+	/* Without a reference, systemd would load a stopped unit again for each query. */
+	(void)sd_bus_call_method(unit_get_bus(), MANAGER_NAME, unit_get_path(unit), UNIT_INTERFACE,
+				 "Ref", NULL, NULL, "");
+	return steps[find_step(step)].run(&s, input);
+}

@@ -1,0 +1,281 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+#ifndef HF_AGENT_OPERATIONS_STEPS_STANDBY_H
+#define HF_AGENT_OPERATIONS_STEPS_STANDBY_H
+
+/*
+ * Compares a service on a standby with the owner's, rehearses its start, and copies its
+ * configuration (G16c; docs/design/applications.md). The conventions are those of application.h.
+ */
+
+#include "agent/operations/steps/application.h"
+#include "lib/util/digest.h"
+#include "lib/util/time.h"
+
+#include <limits.h>
+
+/* Half of a SHA-256 digest, in hexadecimal digits. */
+#define FINGERPRINT_SIZE (DIGEST_BYTES + 1)
+/* Of a larger file, only the size and this many bytes are compared, and it is not copied. */
+#define CONTENT_MAX ((size_t)4 << 20)
+
+/* What holdfastd knows about the resource of a unit. The lists end with NULL. */
+struct standby {
+	const char *unit;
+	struct profile profile;
+	const char *owner; /* the other node on which the group is online, or "" */
+	/* With `service sync --from`, the node that takes the owner's part; otherwise NULL. */
+	const char *source;
+	const char *socket, *run_directory, *state_directory, *key_file; /* of the daemon */
+	char **mounts;	       /* the resolved mount points of all groups */
+	char **addresses;      /* the floating IPs of the group */
+	char **units;	       /* all service units that the cluster manages */
+	char **compared_paths; /* further files of the service, which an administrator has named */
+	char **local_directories; /* of the group: each node keeps its own */
+	bool clone;		  /* the unit runs on all nodes */
+	bool has_storage;	  /* its data can be on a disk or volume of the group */
+	bool provided;		  /* an earlier resource may create what the unit needs (G16a) */
+	bool requested;		  /* by an administrator's command, and not by the daemon's timer */
+};
+
+/* ---- safe_path.c ---- */
+
+/* A name in a directory that was reached without following another account's link. */
+struct place {
+	int directory;	     /* O_PATH */
+	char path[PATH_MAX]; /* of the name, with the links in its directories resolved */
+	const char *name;    /* points into `path` */
+	/* Who else than root can change the directories: ROOT_ONLY, one user ID or MANY_WRITERS. */
+	uid_t writer;
+	size_t mount_length; /* of the innermost mount point among the directories; 0 for "/" */
+};
+#define ROOT_ONLY    ((uid_t)0)
+#define MANY_WRITERS ((uid_t)-1)
+
+/*
+ * Opens the directory of an absolute path. Returns 0, -ELOOP for a link that another account
+ * controls, -EXDEV if the path leads into one of the `mounts`, or another -errno. Call
+ * place_close() in any case.
+ */
+int place_open(char *const *mounts, const char *path, struct place *ret);
+void place_close(const struct place *place);
+bool path_is_mount_point(const char *path);
+/* Completes a path that may be relative to the unit's working directory. Returns `ret`. */
+const char *unit_make_full_path(const char *unit, const char *path, char ret[static PATH_MAX]);
+struct stat;
+/* Returns `writer` together with the accounts that can change a file with this status. */
+uid_t place_add_writers(uid_t writer, const struct stat *st);
+
+/* A new file inherits the SELinux label of its directory, which a confined service may not read. */
+#define LABEL_SIZE 256
+/* Stores the label of a name, without following a link. It is empty if the name has none. */
+void label_get(const char *path, char ret[static LABEL_SIZE]);
+/* Sets a label, unless it is empty. `fd` may have O_PATH. Returns 0 or -errno. */
+int label_set(int fd, const char *label);
+
+/* ---- entry.c ---- */
+
+enum entry_type { ENTRY_ABSENT, ENTRY_FILE, ENTRY_DIRECTORY, ENTRY_LINK };
+
+/* What is compared of a name. */
+struct entry {
+	enum entry_type type;
+	mode_t mode;
+	/* Nodes may number an account differently. One without a name is given as in "#801". */
+	char user[LOGIN_NAME_MAX], group[LOGIN_NAME_MAX];
+	char content[1024]; /* the fingerprint of a file, or the target of a link */
+};
+
+struct content {
+	char *data; /* ends with a NUL; NULL unless the entry is a file */
+	size_t n;
+};
+
+/* Special files and unreadable names are absent. The caller frees the content, if it wants one. */
+struct entry entry_read(const struct place *place, struct content *ret);
+struct entry entry_read_path(const struct standby *s, const char *path, struct content *ret);
+void content_free(const struct content *content);
+bool entry_equal(const struct entry *a, const struct entry *b);
+/* Returns NULL for an absent entry. */
+json_t *entry_to_json(const struct entry *entry);
+
+#define PATH_LENGTH_MAX 300
+
+struct file {
+	struct entry entry;
+	bool listed;	 /* false: only the other node has listed it, so the rest is unknown */
+	bool referenced; /* it is listed only because another file names it or is inside it */
+	bool ancestor;	 /* a directory above another file, which must exist and be no more open */
+	bool argument;	 /* the unit's command names it */
+	bool guessed;	 /* it may belong to other software, and is copied only if it is named */
+	bool generated;	 /* the node's own key or certificate, on which no client relies */
+	/* Only the file's own node knows these three. */
+	bool named;   /* by an administrator, the unit or another file, and not only found */
+	bool is_pem;  /* it has a key or a certificate for TLS */
+	bool has_key; /* it has such a private key */
+	char mount[PATH_LENGTH_MAX + 1]; /* its mount point, or "" for the root */
+	char path[];
+};
+
+/* Sorted by path. */
+struct file_list {
+	struct file **files;
+	size_t n;
+};
+/* Returns NULL if the list lacks the path. */
+struct file *file_list_find(const struct file_list *list, const char *path);
+/* Returns the file with this path, which is absent if it is new. */
+struct file *file_list_add(struct file_list *list, const char *path);
+void file_list_free(const struct file_list *list);
+/* Convert from and to the object that nodes exchange, whose keys are the paths. */
+void file_list_add_json(struct file_list *list, json_t *files);
+json_t *file_list_to_json(const struct file_list *list);
+
+void fingerprint_data(const void *data, size_t n, char ret[static FINGERPRINT_SIZE]);
+/* The order of the keys of objects does not matter. */
+void fingerprint_json(const json_t *value, char ret[static FINGERPRINT_SIZE]);
+
+/* ---- manifest.c ---- */
+
+struct manifest {
+	struct file_list files;
+	json_t *packages; /* the version of each package by name, as the owner sends them */
+	uid_t writer;	  /* of the configuration, as in struct place */
+	bool truncated;	  /* the files are too many or too large, and `files` lacks some */
+};
+void manifest_collect(const struct standby *s, struct manifest *ret);
+void manifest_free(const struct manifest *manifest);
+/* Calls `found` for each full path in the text of a configuration file, which is modified. */
+void manifest_find_references(char *text,
+			      void (*found)(const char *path, bool included, void *userdata),
+			      void *userdata);
+
+struct manifest_line {
+	const struct file *file;
+	unsigned int number;
+	const char *text; /* without the indentation and without the mark of a comment */
+	bool is_comment;
+};
+/* Reads the files again. Another account may have written the lines. */
+void manifest_for_each_line(const struct standby *s, const struct file_list *list,
+			    void (*fn)(const struct manifest_line *line, void *userdata),
+			    void *userdata);
+
+/* ---- generated.c ---- */
+
+/* Sets `generated` of each file. */
+void generated_mark_files(const struct standby *s, const struct file_list *list);
+
+/* ---- setting.c ---- */
+
+/* The step "find-setting". */
+json_t *setting_find_address(const struct standby *s, const json_t *input);
+
+/* ---- standby.c ---- */
+
+enum finding_kind { FINDING_OBSTACLE, FINDING_DIFFERENCE, FINDING_NOTE, FINDING_RISK };
+enum action { ACTION_NONE, ACTION_ADD, ACTION_REMOVE, ACTION_REPLACE };
+enum edit {
+	EDIT_UNKNOWN,
+	EDIT_HERE,    /* this node has the later edit */
+	EDIT_NOT_HERE /* a copy from the owner undoes no edit */
+};
+
+#define DETAIL_MAX 600
+
+struct finding {
+	enum finding_kind kind;
+	char text[PATH_LENGTH_MAX + 200];
+	char detail[DETAIL_MAX + 1]; /* for administrators only */
+	/*
+	 * Stands for the finding with the states of both nodes, in either order, so an acceptance
+	 * outlasts a move but not a further change.
+	 */
+	char id[FINGERPRINT_SIZE];
+	char acceptance_id[FINGERPRINT_SIZE]; /* unless empty, an acceptance stores this instead */
+	bool accepted;
+	bool rehearsed; /* The rehearsal of the start has found it. */
+
+	const struct file *file; /* the owner's, if the finding is about a file; otherwise NULL */
+	enum action action;	 /* of a copy from the owner */
+	bool same_content;	 /* only the owner or the mode differs */
+	bool exposes;		 /* the directory admits more accounts than the owner's */
+	bool opens;		 /* a copy would open the directory to more accounts */
+	enum edit edit;
+	int64_t edited_wall_us; /* of the later edit by this node's clock, if the times show it */
+};
+
+/* The caller frees the finding. */
+struct finding *finding_new(enum finding_kind kind, const char *format, ...)
+	__attribute__((format(printf, 2, 3)));
+bool standby_has_step(const char *step);
+json_t *standby_run_step(const char *unit, const char *step, const json_t *parameters);
+
+/* ---- risk.c ---- */
+
+/*
+ * Returns the lines in which the profile's script names settings that lose acknowledged writes.
+ * The caller owns the result.
+ */
+json_t *risk_test_settings(const struct standby *s, const struct manifest *manifest);
+/* Likewise for the owner's settings. Returns NULL if they are unknown. */
+json_t *risk_ask_owner(const struct standby *s);
+/* The step with which the owner answers. */
+json_t *risk_describe(const struct standby *s, const json_t *input);
+
+/* ---- owner.c ---- */
+
+/*
+ * Runs a step on the owner, and takes ownership of `input`. Returns NULL if the owner does not
+ * answer, and {"failure": TEXT} if its step has failed.
+ */
+json_t *owner_run_step(const struct standby *s, const char *step, json_t *input);
+/*
+ * Returns the owner's "packages", "accounts", "listeners" and "process", or fails as
+ * owner_run_step() does. Adds its files to `theirs`.
+ */
+json_t *owner_fetch_description(const struct standby *s, const struct file_list *ours,
+				struct file_list *theirs);
+/*
+ * Adds the owner's entries for the paths that only `ours` lists to `theirs`. An absent entry means
+ * that the owner certainly lacks the name. Returns false if the owner does not answer.
+ */
+bool owner_look_up(const struct standby *s, const struct file_list *ours, struct file_list *theirs);
+/* The step with which the owner answers these two requests, in pages. */
+json_t *owner_describe(const struct standby *s, const json_t *input);
+/* Returns {"uid", "gid"} of an account, which is empty if the account does not exist. */
+json_t *account_describe(const char *name);
+/* Stores a fingerprint of a process's program and arguments. Returns false if it has none. */
+bool process_get_fingerprint(pid_t pid, char ret[static FINGERPRINT_SIZE]);
+
+/* ---- newer.c ---- */
+
+/* The step with which the owner reports when files were changed. */
+json_t *newer_read_times(const struct standby *s, const json_t *input);
+/* Returns the time that a change to a file would get now, or an earlier one. */
+struct timespec newer_read_file_clock(void);
+/* Remembers until the next boot that the files were equal to the owner's at that time. */
+void newer_record_match(const struct standby *s, struct timespec at);
+/* Sets `edit` and `edited_wall_us` of those findings that have an action. */
+void newer_mark_findings(const struct standby *s, struct finding *const *findings, size_t n);
+
+/* ---- rehearse.c ---- */
+
+/*
+ * Returns an obstacle if the start of the unit would fail here, a note if a part of the rehearsal
+ * was left out, or NULL. The test of the configuration runs as root only if it is `requested`.
+ */
+struct finding *rehearse_start(const struct standby *s, const struct manifest *manifest);
+
+/* ---- sync.c ---- */
+
+/* The step with which the owner sends a part of a file. */
+json_t *sync_read_file(const struct standby *s, const json_t *input);
+/*
+ * Makes this node's files like the `wanted` ones, and stores the directory of the backup. If
+ * `may_keep` then returns false, the previous files are restored, and the result is false.
+ */
+bool sync_apply(const struct standby *s, const struct file_list *wanted,
+		bool (*may_keep)(const struct standby *s, void *userdata), void *userdata,
+		char ret_backup[static PATH_MAX]);
+
+#endif
