@@ -152,8 +152,6 @@ int core_resume_after_restart(struct core *c, const struct core_config *config,
 	/* The configuration is unchanged, but an older build may have lacked some of its fields. */
 	c->cfg = *config;
 	c->reconfig.applied_epoch = local_hb(c)->promised;
-	/* Version 0.10.0 did not record this (V19). */
-	c->quorum.has_had_view |= local_hb(c)->installed.epoch != 0;
 	c->actions = NULL;
 	memset(&c->heartbeat.out, 0, sizeof c->heartbeat.out);
 	fail_interrupted_operations(c);

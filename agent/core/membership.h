@@ -27,11 +27,6 @@ uint64_t client_link_silence_us(const struct core *c, uint8_t links);
  * L20, L21) ---- */
 struct connectivity connectivity_get_report(const struct core *c, unsigned int node);
 /*
- * Returns which of the features that requests need are supported by all nodes. A node drops every
- * heartbeat that contains a request or flag that its version does not know (O9).
- */
-struct connectivity connectivity_common_features(const struct core *c);
-/*
  * Returns whether `node` receives too few grants and has no lease at present, so that it could not
  * start any group.
  */

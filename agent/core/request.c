@@ -235,14 +235,6 @@ static bool is_unverified_move(const struct core *c, const struct request *r)
 	       switchover_check_colocated(c, r->group, targets) == SWITCHOVER_UNVERIFIED;
 }
 
-static bool is_known_to_all_nodes(const struct core *c, uint8_t kind)
-{
-	if (kind == REQUEST_GROUP_CLEAR_LEAK)
-		return connectivity_common_features(c).knows_leaks;
-	return !request_kind_sets_service_mode(kind) ||
-	       connectivity_common_features(c).knows_standby;
-}
-
 void request_submit(struct core *c, const struct core_event *event)
 {
 	bool stopped = local_hb(c)->mode == NODE_MODE_STOPPED && !c->node.leave_requested;
@@ -276,8 +268,6 @@ void request_submit(struct core *c, const struct core_event *event)
 		reply_to_client(c, event->request.token, &r, forced_quorum_handle_request(c, &r));
 	} else if (!force && is_unverified_move(c, &r)) {
 		reply_to_client(c, event->request.token, &r, REPLY_STALE_REPLICA);
-	} else if (!is_known_to_all_nodes(c, r.kind)) {
-		reply_to_client(c, event->request.token, &r, REPLY_OLD_VERSION);
 	} else if (c->requests.n_queued == REQUESTS_MAX) {
 		reply_to_client(c, event->request.token, &r, REPLY_BUSY);
 	} else if (r.kind == REQUEST_NODE_START && is_self(c, r.target) && stopped) {

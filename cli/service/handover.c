@@ -64,9 +64,8 @@ static void check_nodes(const struct service *s, const struct handover *h)
 	each_string (node, h->nodes) {
 		if (!service_try_step(s, node, s->unit, "read-handover", NULL))
 			service_refuse(s,
-				       "nothing was changed, because %s is unreachable or has an "
-				       "older version of Holdfast. Start it, upgrade it, or remove "
-				       "it: holdfast node remove %s",
+				       "nothing was changed, because %s is unreachable. Start it, "
+				       "or remove it: holdfast node remove %s",
 				       node, node);
 		if (strcmp(node, h->node) == 0 || s->plan.has_clone)
 			continue;

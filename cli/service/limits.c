@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-/* Takes each key from the first node that has it. A node with version 0.10.0 reports none. */
+/* Takes each key from the first node that has it. */
 struct profile service_read_profile(const struct service *s, const char *unit)
 {
 	struct profile found = message_empty(profile);

@@ -83,7 +83,7 @@ static void add_instance(struct service *s, const char *node, const char *unit,
 		.launcher = only_launches,
 		.running = state->running,
 		.mounted = state->mounted,
-		.claim = !only_launches && state->can_claim && is_listed(s, node),
+		.claim = !only_launches && is_listed(s, node),
 		.disable = state->enabled,
 		.stop = only_launches && state->running,
 	};
@@ -484,7 +484,7 @@ void service_restore_nodes(const struct service *s)
 	}
 }
 
-/* The files that remain on a node that is down or has version 0.10.0 prevent no start. */
+/* The files that remain on a node that is down prevent no start. */
 void service_release_units(const struct service *s)
 {
 	struct cli quiet = cli_copy_quiet(s->cli);

@@ -55,38 +55,6 @@ static json_t *begin_command(struct service *s, const struct cli_args *args)
 	return names;
 }
 
-/* Returns whether a node rejects the plan with a message that contains `words`. */
-static bool is_rejected_for(const struct service *s, const char *words)
-{
-	struct cli quiet = *s->cli;
-	_cleanup_free_ char *messages = NULL;
-
-	quiet.err = cli_capture_open();
-	if (!quiet.err)
-		return false;
-	(void)service_apply_text(&quiet, s->plan.text, "--dry-run", PRINT_ON_FAILURE);
-	messages = cli_capture_finish(quiet.err);
-	return messages && strstr(messages, words);
-}
-
-void service_make_compatible_plan(struct service *s, const char *subcommand)
-{
-	service_make_plan(s, subcommand);
-	if (strstr(s->plan.text, "restarts = ") && is_rejected_for(s, "unknown key \"restarts\"")) {
-		s->request.lacks_restart_limit = true;
-		service_make_plan(s, subcommand);
-	}
-	if (s->plan.best_effort && is_rejected_for(s, "unknown key \"best_effort_isolation\"")) {
-		service_forgo_isolation(s, "a node has an older version of Holdfast");
-		service_make_plan(s, subcommand);
-	}
-	if (s->plan.failover_delay_us && *s->plan.restarts_because &&
-	    is_rejected_for(s, "failover_delay needs a longer park_timeout")) {
-		s->request.delay_needs_parking = true;
-		service_make_plan(s, subcommand);
-	}
-}
-
 /* Has every node validate the plan, and refuses a plan that needs a cluster stop. */
 static void validate_plan(struct service *s)
 {
@@ -306,7 +274,7 @@ static void enter_manual_mode(struct service *s)
 	text_printf(cli_progress_stream(s->cli),
 		    "The cluster is in manual mode now, even if the next steps fail.\n");
 	s->old_text = config_fetch_text(s->cli);
-	service_make_compatible_plan(s, "add-service");
+	service_make_plan(s, "add-service");
 }
 
 enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
@@ -341,7 +309,7 @@ enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
 	    !s.plan.is_protected) /* K24 */
 		s.request.read_only_shares = true;
 	s.request.local_data = s.local_data;
-	service_make_compatible_plan(&s, "add-service"); /* now with these keys */
+	service_make_plan(&s, "add-service"); /* now with these keys */
 	service_check_declined_restart(&s);
 	validate_plan(&s);
 	service_check_durability(&s);

@@ -86,12 +86,6 @@ static inline bool service_is_clone(const struct service *s)
 
 /* ---- service.c ---- */
 
-/*
- * Like service_make_plan(), but leaves out the optional settings that a reachable node with version
- * 0.10.0 rejects (docs/compatibility.md).
- */
-void service_make_compatible_plan(struct service *s, const char *subcommand);
-
 /* Sets s->plan to the removal of the service, which all nodes have validated. Exits on an error. */
 void service_plan_removal(struct service *s);
 

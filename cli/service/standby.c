@@ -79,13 +79,6 @@ static void ask_standby(struct survey *v, const char *node, const char *unit, js
 		report = json_deep_copy(service_run_step(&v->service, node, unit, "check-standby",
 							 json_incref(input)));
 		offset = field_get_int(report, "next");
-		/* Version 0.10.0 ignores the source, and would copy from the owner. */
-		if (report && json_object_get(input, "source") &&
-		    !field_equals(report, "source", v->source))
-			cli_fail_exit(v->service.cli, CLI_FAILED, "NotSupported",
-				      "nothing was changed, because the version of Holdfast on %s "
-				      "can copy only from the owner",
-				      node);
 		if (!field_get_bool(report, "compared")) {
 			text_printf(v->service.cli->err, "%s: cannot compare %s with %s.\n", node,
 				    unit, v->source);

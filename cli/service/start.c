@@ -528,10 +528,6 @@ static void print_waiting(const struct service *s, FILE *out)
 	if (delay_us)
 		text_printf(out, "That includes a wait of %s for a silent node (failover_delay).\n",
 			    text_duration(delay_us));
-	else if (s->request.delay_needs_parking)
-		fputs("A node has an older version of Holdfast. When all nodes are upgraded, set\n"
-		      "failover_delay = \"3s\" for the group, to wait for a paused node.\n",
-		      out);
 	text_printf(out, "A pause of its node of up to %s causes no failover.\n",
 		    text_duration(s->plan.tolerated_pause_us));
 }
@@ -546,7 +542,7 @@ static void complete_configuration(struct service *s)
 	FILE *out = cli_progress_stream(s->cli);
 
 	s->old_text = config_fetch_text(s->cli);
-	service_make_compatible_plan(s, "complete-service");
+	service_make_plan(s, "complete-service");
 	if (strcmp(s->plan.text, s->old_text) != 0 &&
 	    (!service_is_config_active(s->cli, s->old_text) ||
 	     !service_apply_text(s->cli, s->plan.text, NULL, PRINT_ON_FAILURE))) {

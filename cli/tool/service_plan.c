@@ -453,7 +453,7 @@ static bool uses_group_restart_limit(const struct service *s)
 
 	if (member && s->config->groups[member->group].limits_restarts)
 		return true;
-	return !s->in.lacks_restart_limit && !find_unit(s->config, s->in.unit) &&
+	return !find_unit(s->config, s->in.unit) &&
 	       !(member && has_own_restart_limits(s->config, member->group));
 }
 
@@ -699,7 +699,7 @@ static void set_waiting_keys(struct service *s, char **text, bool has_data, unsi
 	const struct resource_config *unit = find_unit(config, s->in.unit);
 	const struct group_config *group = &config->groups[unit->group];
 	bool parks = config_can_lose_quorum(config) && config_can_park_group(config, unit->group);
-	bool waits = parks || (has_data && !s->in.delay_needs_parking);
+	bool waits = parks || has_data;
 	unsigned int delay_s =
 		MAX(MIN(start_s, FAILOVER_DELAY_MAX_S), has_data ? FAILOVER_DELAY_DATA_S : 0);
 

@@ -65,9 +65,8 @@ int settings_main(int argc, char **argv);
  * names the mode that was used because the cluster cannot protect the service without it.
  * "start_limit_us" and "stop_limit_us" in the input are the units' own timeouts. Without a mode,
  * the units get best-effort isolation if that lets their group be parked, unless the input has a
- * reason in "not_isolated_because". With "delay_needs_parking", a group that cannot be parked gets
- * no failover_delay. "binds" lists the directories to mount from the new disk, or else from the
- * file system on "storage". New file systems get the "mount_options".
+ * reason in "not_isolated_because". "binds" lists the directories to mount from the new disk, or
+ * else from the file system on "storage". New file systems get the "mount_options".
  *
  * `complete-service` takes the same input, with the measured "start_us", the part of it that is due
  * to a busy host ("contention_us"), "has_data" and the "checks" and "container_checks" that each

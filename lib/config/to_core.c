@@ -55,7 +55,7 @@ static uint64_t compute_safety_hash(const struct config *config)
 		hash = hash64_u64(hash, config->nodes[i].votes);
 		hash = hash64_u64(hash, config->nodes[i].witness);
 		hash = hash64_u64(hash, config_storage_fence_levels(config, i));
-		/* Without such a witness, the hash must equal that of version 0.10.0. */
+		/* Without such a witness, the hash must equal that of earlier versions. */
 		if (config_is_keyless(config, i))
 			hash = hash_text(hash, "keyless");
 	}
@@ -89,7 +89,7 @@ static uint64_t compute_objects_hash(const struct config *config)
 		hash = hash64_u64(hash, config->databases[i].id);
 	for (uint8_t i = 0; i < config->n_promotable; i++)
 		hash = hash64_u64(hash, config->promotable[i]);
-	/* Version 0.10.0 learns only from this hash which groups may be parked (rule L35). */
+	/* In a cluster of 32 nodes, only this hash shows which groups may be parked (L35). */
 	for (uint16_t i = 0; i < config->n_groups; i++)
 		if (config_is_parking_hashed(config, i))
 			hash = hash_text(hash64_u64(hash, i), "park");
@@ -98,7 +98,7 @@ static uint64_t compute_objects_hash(const struct config *config)
 
 /*
  * The configure role chooses a part of the text and sees its hash, from which it could compute the
- * secrets in the rest if that were FNV-1a. Version 0.10.0 needs FNV-1a, but rejects the role.
+ * secrets in the rest if that were FNV-1a. Without the role, version 0.11.0 uses FNV-1a.
  */
 static uint64_t compute_settings_hash(const struct config *config, const char *text)
 {

@@ -121,7 +121,7 @@ FIELD(unit_state, TEXT, predicted_leak)
 FIELD(unit_state, TEXT, no_isolation)
 FIELD(unit_state, TEXT, advice)
 NESTED(unit_state, start_measurement, start)
-FIELD(unit_state, FLAG, can_claim) /* Version 0.10.0 lacks the step "claim". */
+FIELD(unit_state, FLAG, can_claim) /* always true; version 0.11.0 claims no unit without it */
 END
 
 /* "start", "stop", "enable", "disable", "claim" and "release" */
@@ -405,8 +405,6 @@ FIELD(plan_request, FLAG, manual_mode)
 FIELD(plan_request, TEXT, not_isolated_because) /* leaves out isolation that is optional (K26) */
 FIELD(plan_request, FLAG, no_restart)
 FIELD(plan_request, FLAG, read_only_shares)
-FIELD(plan_request, FLAG, delay_needs_parking) /* A node has version 0.10.0. */
-FIELD(plan_request, FLAG, lacks_restart_limit) /* A node rejects the group's key `restarts`. */
 FIELD(plan_request, NUMBER, start_limit_us) /* the longest timeouts of the units; 0: unknown */
 FIELD(plan_request, NUMBER, stop_limit_us)
 FIELD(plan_request, FLAG, local_data)

@@ -134,18 +134,12 @@ def test_service_add_omits_what_the_previous_release_rejects(use_cluster):
     for name in PROGRAMS:
         directory = {'holdfastd': 'sbin', 'holdfast': 'bin'}.get(name, 'libexec/holdfast')
         lib.sh('cp', f'{previous}/{name}', str(c.path('n3', f'/usr/{directory}')))
-    c.create_cluster(CLUSTER.replace('stall_timeout = "1s";', ''))
-    c.add_watchdogs()
-    section = 'agent = { watchdog = { device = "/dev/watchdog"; }; };'
-    for node in c.names:
-        c.run(node, f"echo '{section}' >>/etc/holdfast/holdfast.conf; systemctl restart holdfast")
-        c.wait_members(node, c.names)
+    c.create_cluster(CLUSTER)
     c.wait_healthy()
     c.install_unit(f'ExecStart={SERVER} 8080\nStateDirectory=shop')
-    output = c.run('n1', f'{ADD} --local-data --no-restart')
-    assert 'restarts the service, because a node has an older version' in output, output
-    assert 'When all nodes are upgraded, set\nfailover_delay' in output, output
+    output = c.run('n1', f'{ADD} --local-data')
     assert 'The health check of' in output, output
+    assert 'service_id' not in c.run('n1', 'cat /etc/holdfast/holdfast.conf')
     c.wait_healthy()
 
 

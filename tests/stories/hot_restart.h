@@ -28,12 +28,6 @@ static inline int resume(struct world *w, uint8_t i)
 	return r;
 }
 
-/* Version 0.10.0 lacks this field, so it is zero after an upgrade. */
-static inline void forget_first_view(struct world *w, uint8_t i)
-{
-	w->core[i]->quorum.has_had_view = false;
-}
-
 /* As if a majority by the former votes had extended the lease for `us` (J12). */
 static inline void extend_by_former_votes(struct world *w, uint8_t i, uint64_t us)
 {

@@ -31,13 +31,11 @@ story the kernel ignores grants while a majority of the configured votes could l
 	n1 leaves; wait 1s; n0.cluster.desired.voters = {n0}
 	(kernels().node[n0].votes_total & KERNEL_VOTES_IGNORED)
 
-story in manual mode, the owner continues alone after a hot restart, also from 0.10.0 (V19)
-	for upgrade in no yes
-		cluster of 2; configure manual_mode=yes; boot with kernels and a stall timeout of 5s
-		settle; kill -9 n0
-		if $upgrade: call forget_first_view n0
-		resume n0; wait 1s; power off n1; the kernel of n1 answers nothing
-		during 1s g0 on n0; n0.view.members = {n0}
+story in manual mode, the owner continues alone after a hot restart (V19)
+	cluster of 2; configure manual_mode=yes; boot with kernels and a stall timeout of 5s
+	settle; kill -9 n0
+	resume n0; wait 1s; power off n1; the kernel of n1 answers nothing
+	during 1s g0 on n0; n0.view.members = {n0}
 
 story the pause of a hot restart is not reported as an overload, but a later stall is
 	3 nodes that may stall for 5s; kill -9 n0; wait 2s

@@ -1,17 +1,10 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Lets the stories about leaks read and clear the feature bits of a peer (O9). */
+/* Lets the stories about leaks read the feature bits of a peer (O9). */
 #ifndef HF_TEST_STORY_LEAK_H
 #define HF_TEST_STORY_LEAK_H
 
 #include "agent/core/state.h"
 #include "tests/unit/core_fixture.h"
-
-/* Lasts until the next heartbeat of `peer` reaches `node`. */
-static inline void clear_feature_bit(struct world *w, uint8_t node, uint8_t peer)
-{
-	w->core[node]->peers[peer].header.peer[peer].age_us &=
-		~connectivity_pack((struct connectivity){.knows_leaks = true});
-}
 
 static inline bool has_all_feature_bits(struct world *w, uint8_t node, uint8_t peer)
 {

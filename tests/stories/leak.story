@@ -73,10 +73,5 @@ story the report of an absent owner counts if its coordinator did not store it
 	power off n0; n1 finds a leak PROVEN; wait 2ms; n2.g0.desired.leak = LEAK_NONE
 	power off n1; during 3s g0 nowhere
 
-story a request is refused while a peer lacks its feature bit, even if that peer is absent (O9)
-	a running group; power off n2; wait 1s
-	n0 requests GROUP_CLEAR_LEAK of g0 -> NOTHING_TO_DO
-	call clear_feature_bit n0 n2; n0 requests GROUP_CLEAR_LEAK of g0 -> OLD_VERSION
-
-story heartbeats carry every feature bit that version 0.10.0 reads (O9)
+story heartbeats carry every feature bit that version 0.11.0 reads (O9)
 	a running group; has_all_feature_bits(n1,n0)

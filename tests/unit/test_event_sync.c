@@ -459,7 +459,6 @@ TEST(large_cluster_batches_events)
 		.send = count_message,
 		.userdata = node,
 	};
-	uint8_t gossip[3 + 8 * LARGE_CLUSTER] = {1, 1, LARGE_CLUSTER};
 
 	event_sync_free(node->re);
 	assert_int_equal(event_sync_new(&config, w->now, &node->re), 0);
@@ -468,9 +467,16 @@ TEST(large_cluster_batches_events)
 			event_sync_set_peer_reachable(node->re, (uint8_t)(i / 6 + 1), true);
 		/* Each peer reports that it has all records. */
 		for (uint8_t p = 1; i % 100 == 50 && p < LARGE_CLUSTER; p++) {
-			uint64_t has = htobe64(journal_newest(node, 0));
+			/* A zero is followed by the length of its run. */
+			const uint8_t gossip[] = {2,
+						  1,
+						  LARGE_CLUSTER,
+						  0,
+						  7,
+						  (uint8_t)journal_newest(node, 0),
+						  0,
+						  8 * (LARGE_CLUSTER - 1)};
 
-			memcpy(gossip + 3, &has, sizeof has);
 			assert_int_equal(
 				event_sync_receive(node->re, p, gossip, sizeof gossip, w->now), 0);
 		}
@@ -570,7 +576,7 @@ static void discard_message(void *userdata, uint8_t peer, const void *data, size
  */
 static uint64_t max_records_scanned(uint32_t capacity)
 {
-	const uint8_t gossip[] = {1, 1, 2, 0, 0, 0, 0, 0, 0, 0, 7, 0, 0, 0, 0, 0, 0, 0, 7};
+	const uint8_t gossip[] = {2, 1, 2, 0, 7, 7, 0, 7, 7};
 	struct event_memory *memory;
 	struct event_sync *re;
 	ha_time now = {1000000};

@@ -6,6 +6,7 @@
  */
 #include "cli/call.h"
 #include "cli/service/service.h"
+#include "cli/tool/tools.h"
 #include "lib/resource/isolation.h"
 #include "tests/unit/fake.h"
 #include "tests/unit/step_fixture.h"
@@ -235,9 +236,6 @@ TEST(service_has_one_limit_for_its_restarts)
 
 	assert_has(text, "restarts = 1;");
 	assert_lacks(strstr(text, "monitors"), "restarts");
-	text = plan("add-service", WITH_WITNESS,
-		    format_text("%s, 'lacks_restart_limit': true", fields));
-	assert_ptr_equal(strstr(text, "restarts"), strstr(strstr(text, "monitors"), "restarts"));
 	text = plan("add-service", own_limit, fields);
 	assert_ptr_equal(strstr(text, "restarts"), strstr(strstr(text, "monitors"), "restarts"));
 	assert_has(text, "restarts = 1;");

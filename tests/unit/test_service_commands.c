@@ -185,7 +185,7 @@ TEST(addition_sets_its_keys_although_the_witness_is_offline)
 	assert_has(run(ADD " --local-data", CLI_OK, ""),
 		   "plan add-service read_only_shares local_data\n"
 		   "n1 describe-profile\nn2 describe-profile\n"
-		   "n1 take-lock\nn2 describe-lock\napply add-service\n");
+		   "n1 take-lock\nn2 describe-lock\nn1 claim\nn2 claim\napply add-service\n");
 	assert_has(actions, "local_data check of app.service\n");
 	assert_has(actions, "apply complete-service\n");
 	assert_lacks(run(ADD, CLI_OK, ""), "local_data");
@@ -358,7 +358,7 @@ TEST(former_instance_starts_only_after_the_cluster_has_given_up_the_service)
 {
 	cluster = (struct cluster){RUNS_ON_N1, LEAKS, .failure = CLI_FAILED};
 	assert_has(run(ADD " --yes", CLI_FAILED, "was not added"),
-		   "apply old --stop-groups\nn1 enable\nn1 start\n");
+		   "apply old --stop-groups\nn1 release\nn1 enable\nn1 start\n");
 	cluster.failing_text = "old";
 	assert_lacks(run(ADD " --yes", CLI_FAILED, "is still configured"), "n1 start");
 }
@@ -439,7 +439,7 @@ TEST(files_are_copied_and_findings_accepted_only_after_confirmation)
 			    "n2 check-standby\n");
 }
 
-/* Field case data-3. A node with version 0.10.0 does not say which copy is newer. */
+/* A finding without the field "newer" may be newer. */
 TEST(file_that_is_or_may_be_newer_is_replaced_only_on_request)
 {
 	static const char *const fields[] = {", 'newer': true", ""};
@@ -458,15 +458,13 @@ TEST(file_that_is_or_may_be_newer_is_replaced_only_on_request)
 	}
 }
 
-TEST(sync_from_a_standby_needs_nodes_that_understand_it)
+TEST(sync_copies_from_a_standby_on_request)
 {
 	cluster = (struct cluster){.outputs = "{'n1 check-standby': {'source': 'n2', 'findings': "
 					      "[{'id': 'a', 'path': '/etc/a', 'newer': false}]}}"};
 	assert_string_equal(run("service sync app --yes --from n2", CLI_OK, ""),
 			    "n1 check-standby\nn2 rehearse\nn1 rehearse\nn1 sync-standby ['a']\n");
 	(void)run("service sync app --yes --from n3", CLI_USAGE, "not a node that can run");
-	cluster = (struct cluster){0};
-	(void)run("service sync app --yes --from n2", CLI_FAILED, "only from the owner");
 }
 
 #define EDITED(node, source)                            \

@@ -43,7 +43,7 @@ static uint64_t even_split_fence_delay_us(const struct core *c)
 
 /*
  * Returns how long both halves wait before the race begins, so that a short outage powers off no
- * node. Version 0.10.0 does not wait, and the race is fair only if both halves do (X10).
+ * node. The race is fair only if both halves wait, which every node must have announced (X10).
  */
 static uint64_t even_split_grace_us(const struct core *c)
 {

@@ -21,20 +21,6 @@ struct connectivity connectivity_get_report(const struct core *c, unsigned int n
 				: heartbeat_connectivity(&c->peers[node].header);
 }
 
-struct connectivity connectivity_common_features(const struct core *c)
-{
-	struct connectivity all = {.knows_standby = true, .knows_leaks = true};
-	unsigned int n;
-
-	node_mask_for_each (n, votes_all_nodes(c) & ~node_bit(c->self)) {
-		if (!c->peers[n].header.n_peers)
-			continue;
-		all.knows_standby &= connectivity_get_report(c, n).knows_standby;
-		all.knows_leaks &= connectivity_get_report(c, n).knows_leaks;
-	}
-	return all;
-}
-
 bool connectivity_lacks_lease(const struct core *c, unsigned int node)
 {
 	return connectivity_get_report(c, node).starved && !c->peers[node].header.lease_epoch;

@@ -7,7 +7,7 @@
 
 /* ---- which voters are wanted (V13) ---- */
 
-/* Whether no node is known to run version 0.10.0, which cannot read reduced voters (V16). */
+/* A heartbeat without the section on continuity, as of 32 nodes, prevents a reduction (V16). */
 static bool all_nodes_support_reduction(const struct core *c)
 {
 	unsigned int n;

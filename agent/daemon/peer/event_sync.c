@@ -12,7 +12,6 @@
 #include <string.h>
 #include <sys/param.h>
 
-#define FORMAT_PLAIN		1 /* only received; version 0.10.0 sends both formats */
 #define FORMAT_PACKED		2 /* with run-length encoding of zeros */
 #define FORMAT_ENCRYPTED	4 /* has a message of FORMAT_PACKED inside; 3 is a fencing report */
 #define ENCRYPTION_BYTES	(1 + EVENT_CIPHER_OVERHEAD)
@@ -294,16 +293,15 @@ static bool parse_sync_message(const void *data, size_t n, struct sync_message *
 {
 	uint8_t plain[SYNC_MESSAGE_MAX] = {0};
 	struct codec r = codec_reader(data, n), w = codec_writer(plain, sizeof plain);
-	uint8_t format = codec_get_u8(&r);
 
-	if (format == FORMAT_PACKED) {
-		expand_zero_runs(&w, &r);
-		if (w.failed || r.failed)
-			return false;
-		r = codec_reader(plain, (size_t)(w.at - plain));
-	}
+	if (codec_get_u8(&r) != FORMAT_PACKED)
+		return false;
+	expand_zero_runs(&w, &r);
+	if (w.failed || r.failed)
+		return false;
+	r = codec_reader(plain, (size_t)(w.at - plain));
 	serialize_sync_message(&r, ret);
-	return !r.failed && (format == FORMAT_PACKED || format == FORMAT_PLAIN);
+	return !r.failed;
 }
 
 static bool decrypt_and_parse_message(const struct event_sync *re, const uint8_t *data, size_t n,

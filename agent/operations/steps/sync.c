@@ -26,7 +26,7 @@ struct copy {
 	struct entry entry;
 	struct content content;
 	char label[LABEL_SIZE];
-	struct timespec mtime; /* 0 if the owner has version 0.10.0 */
+	struct timespec mtime;
 	bool failed;
 };
 

@@ -52,7 +52,7 @@ static void advance_stamp(const char *unit, uint64_t us)
 		err(EX_IOERR, "cannot write %s", path);
 }
 
-/* Returns 0 if the node has no stamp, does not answer, or has version 0.10.0. */
+/* Returns 0 if the node has no stamp or does not answer. */
 static uint64_t fetch_stamp_us(const char *socket, const char *node, const char *unit)
 {
 	char errmsg[VARLINK_HOST_ERROR_SIZE];
