@@ -543,7 +543,20 @@ static inline int config_resource_volume_index(const struct config *config, uint
 	return -1;
 }
 
+/* The problems that a program treats specially. */
+enum config_problem_code {
+	CONFIG_PROBLEM_OTHER,
+	CONFIG_PROBLEM_REVERTS,	     /* The text reverts a part of the previous change. */
+	CONFIG_PROBLEM_MANUAL_EDITS, /* The text would overwrite a file that was edited by hand. */
+	CONFIG_PROBLEM_UNUSABLE_ADDRESS,
+	CONFIG_PROBLEM_MISSING_SECRET,
+	CONFIG_PROBLEM_CODE_COUNT_
+};
+/* As in the Varlink type ConfigProblem. The first one is NULL. */
+extern const char *const config_problem_code_names[CONFIG_PROBLEM_CODE_COUNT_];
+
 struct config_problem {
+	uint8_t code;	   /* enum config_problem_code */
 	bool warning;	   /* A warning does not make the configuration invalid. */
 	unsigned int line; /* line number, or 0 if the problem concerns the whole file */
 	char text[480];	   /* The problem, with its key and value, and how to fix it. */
@@ -575,6 +588,8 @@ void config_report_add(struct config_report *report, bool warning, unsigned int 
 	config_report_warning(report, config_get_line(section, object), "%s \"%s\": " format, \
 			      config_section_to_string(section), (const char *)(object),      \
 			      ##__VA_ARGS__)
+/* Gives the problem that was just added its code. */
+void config_report_set_code(struct config_report *report, enum config_problem_code code);
 /* Sorts the problems by line number. The sort is stable. */
 void config_report_sort(struct config_report *report);
 /* Prints "name:line: error: text" for each problem, and a note if the report was truncated. */
@@ -872,8 +887,9 @@ bool config_group_is_implicit(const struct group_config *group);
 /* Prints the managed part. The caller frees the result; NULL if out of memory. */
 char *config_print_managed(const struct config *config);
 /*
- * Returns `text` with its managed part replaced by the managed part of `from`, if there is any. The
- * caller frees the result; NULL if out of memory.
+ * Returns `text` with its managed part replaced by the managed part of `from`, if there is any. What
+ * the user has written after its beginning moves before it. The caller frees the result, or gets
+ * NULL.
  */
 char *config_replace_managed_part(const char *text, const char *from);
 /*

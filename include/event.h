@@ -272,6 +272,11 @@ enum event_id {
 	EVENT_DRILL_PASSED = 523, /* `holdfast drill` has ended; arg[0] is the outage */
 	EVENT_DRILL_FAILED = 524,
 	EVENT_ALERT_TEST = 529,
+	/* The runner of an operation has died. Another one takes over, and reports the end. */
+	EVENT_OPERATION_RESUMED = 540,
+	EVENT_OPERATION_FINISHED = 541,
+	EVENT_OPERATION_UNDONE = 542,
+	EVENT_OPERATION_FAILED = 543,
 	/* 6xx: monitors; arg[0] is the monitor's index */
 	EVENT_MONITOR_NORMAL = 600,
 	EVENT_MONITOR_CAUTION = 601,

@@ -32,6 +32,7 @@ void config_report_add(struct config_report *report, bool warning, unsigned int 
 		return;
 	}
 	problem = &report->problem[report->n++];
+	problem->code = CONFIG_PROBLEM_OTHER;
 	problem->warning = warning;
 	problem->line = line;
 	problem->quotation = 0;
@@ -39,6 +40,18 @@ void config_report_add(struct config_report *report, bool warning, unsigned int 
 	(void)vsnprintf(problem->text, sizeof problem->text, format, args);
 	va_end(args);
 	replace_non_ascii(problem->text);
+}
+
+const char *const config_problem_code_names[CONFIG_PROBLEM_CODE_COUNT_] = {
+	[CONFIG_PROBLEM_REVERTS] = "reverts",
+	[CONFIG_PROBLEM_MANUAL_EDITS] = "manual-edits",
+	[CONFIG_PROBLEM_UNUSABLE_ADDRESS] = "unusable-address",
+	[CONFIG_PROBLEM_MISSING_SECRET] = "missing-secret"};
+
+void config_report_set_code(struct config_report *report, enum config_problem_code code)
+{
+	if (!report->truncated)
+		report->problem[report->n - 1].code = (uint8_t)code;
 }
 
 void config_report_mark_quotation(struct config_report *report, size_t offset)
@@ -62,12 +75,15 @@ void config_report_add_lines(struct config_report *report, const char *lines)
 		char *text;
 		unsigned long line = strtoul(lines + 1, &text, 10);
 		size_t quotation = *text == '/' ? strtoul(text + 1, &text, 10) : 0;
+		unsigned long code = *text == '#' ? strtoul(text + 1, &text, 10) : 0;
 
 		if (text >= end)
 			continue;
 		config_report_add(report, *lines == 'w', (unsigned int)line, "%.*s",
 				  (int)(end - text - 1), text + 1);
 		config_report_mark_quotation(report, quotation);
+		if (code < CONFIG_PROBLEM_CODE_COUNT_)
+			config_report_set_code(report, (enum config_problem_code)code);
 	}
 }
 

@@ -48,6 +48,8 @@ char *config_report_to_lines(const struct config_report *report)
 		(void)fprintf(out, "%c %u", problem->warning ? 'w' : 'e', problem->line);
 		if (problem->quotation)
 			(void)fprintf(out, "/%zu", problem->quotation);
+		if (problem->code)
+			(void)fprintf(out, "#%u", problem->code);
 		(void)fprintf(out, " %s\n", problem->text);
 	}
 	/*
