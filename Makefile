@@ -50,7 +50,7 @@ ZLIB_LIBS  = $(call pkg,--libs zlib) # holdfast-tool only
 TELL      := $(if $(filter-out all shipped install build/%,$(MAKECMDGOALS)),,--tell)
 libraries:
 	$(Q)pkg-config --exists $(PKGS) mount blkid gnutls libfreeipmi $(if $(NO_MODBUS),,libmodbus) libmicrohttpd expat libcurl libpq zlib 2>/dev/null && \
-	  type clang llvm-strip >/dev/null 2>&1 && [ -e /usr/include/scsi/sg_cmds_extra.h ] || packaging/install-deps $(TELL) build
+	  type clang llvm-strip python3 >/dev/null 2>&1 && [ -e /usr/include/scsi/sg_cmds_extra.h ] || packaging/install-deps $(TELL) build
 	$(Q)packaging/check-dependencies '$(CC)'
 # Installs the packages of a component that is listed in packaging/install-deps. Use it as the first
 # line of a recipe.
@@ -171,6 +171,12 @@ $(B)/obj/agent/work_form.o: $(B)/obj/agent/work_form.c include/ipc/worker.h | li
 	$(call say,CC,$<)$(CC) $(ALL_CPPFLAGS) $(ALL_CFLAGS) -c -o $@ $<
 $(B)/lib/libipc.a: $(B)/obj/agent/work_form.o
 
+# ---- what follows from include/schema; it is the same for all flavours ----
+GENERATORS := $(wildcard packaging/schema/*.py)
+man: build/man/holdfast.conf.5 ## generate holdfast.conf(5) with its keys, into build/man
+build/man/holdfast.conf.5: docs/man/holdfast.conf.5 $(GENERATORS) $(wildcard include/*.h include/schema/*.h $(CONFIG:%=%/*.[ch])) | libraries
+	$(call say,GEN,$@)mkdir -p $(@D); python3 -B packaging/schema/key_manual.py $< $(CC) $(ALL_CPPFLAGS) >$@.$$$$ && mv $@.$$$$ $@
+
 # ---- programs ----
 PROGRAMS := $(addprefix $(B)/bin/,holdfastd holdfast \
               $(addprefix holdfast-,work https once manager ocf channel tcp site etcd tool import connections shutdown nfs postgres \
@@ -178,7 +184,7 @@ PROGRAMS := $(addprefix $(B)/bin/,holdfastd holdfast \
                 bgp setup compat rest clients disk volume drbd witness) \
               $(patsubst fence/agents/main_%.c,fence_holdfast_%,$(call sources,fence/agents/main_*.c)) \
               $(if $(wildcard tests/sim/main.c),holdfast-sim))
-all: $(PROGRAMS) ##! build the programs (default), into build/bin
+all: $(PROGRAMS) man ##! build the programs (default), into build/bin
 
 link      = $(call say,LD,$@)mkdir -p $(@D); $(CC) $(ALL_CFLAGS) $(ALL_LDFLAGS) -o $@ $(filter %.o,$^) \
             -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(PKG_LIBS) $(1)
@@ -265,7 +271,7 @@ $(B)/bin/holdfast-sim: $(patsubst %.c,$(B)/obj/%.o,$(wildcard tests/sim/*.c) age
 include tests/tests.mk tests/long.mk
 
 # ---- style and tools ----
-SOURCES  := $(wildcard $(foreach d,$(MODULES) disk hb include include/ipc,$(d)/*.[ch]) hb/bpf/*.[ch] agent/helpers/observer/bpf/*.[ch] tests/*/*.[ch])
+SOURCES  := $(wildcard $(foreach d,$(MODULES) disk hb include include/ipc include/schema,$(d)/*.[ch]) hb/bpf/*.[ch] agent/helpers/observer/bpf/*.[ch] tests/*/*.[ch])
 # The compiler's dependency files do not cover the version, which comes from the command line.
 $(patsubst %.c,$(B)/obj/%.o,$(shell grep -l HOLDFAST_VERSION $(filter %.c,$(SOURCES)) /dev/null)) \
   $(B)/obj/agent/work_form.c: packaging/project.mk
@@ -292,5 +298,5 @@ help: ## list the targets
 	@list() { grep -hE "^[a-z0-9%-]+:.*$$1 " Makefile tests/tests.mk tests/long.mk packaging/install.mk | sed "s/:.*$$1 /\t/" | expand -t 20; }; \
 	  list '##!'; printf '\nOther targets:\n'; list '##'
 
-.PHONY: all libraries docs application-page lint rule-index format clean help
+.PHONY: all man libraries docs application-page lint rule-index format clean help
 -include $(shell find $(B)/obj -name '*.d' 2>/dev/null)

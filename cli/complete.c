@@ -130,7 +130,7 @@ static void offer_keys(struct cli *cli, const char *prefix, const char *object, 
 		/* The shells other than Bash pass "KEY=" as part of the prefix. */
 		if (!key && !strchr(prefix, '=')) {
 			snprintf(word, sizeof word, "%s%s", name, with_values ? "=" : "");
-			offer(cli, prefix, word, field_get_string(entry, "expects"));
+			offer(cli, prefix, word, field_get_string(entry, "help"));
 			continue;
 		}
 		field_each (choice, entry, "choices") {

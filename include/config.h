@@ -59,7 +59,6 @@ enum config_section {
 struct resource_config {
 	struct core_resource_config;
 	unsigned int line; /* Line number in the file. */
-	char comment[128];
 	const struct resource_type *type;
 	uint8_t volume; /* For a volume resource, the index of the volume; otherwise UINT8_MAX. */
 	void *priv;	/* Type-specific settings, described by the keys of the resource type. */
@@ -77,30 +76,23 @@ struct resource_config {
 	char **local_directories; /* the same for these paths only; NULL-terminated, or NULL */
 	/* Points into `priv` for a floating IP; otherwise NULL. */
 	const struct net_fip_config *fip;
+#include "include/schema/as_members.h"
+#include "include/schema/resource.h"
 };
 
 struct group_config {
 	struct core_group_config;
 	unsigned int line;
-	char comment[128];
-	/* The administrator accepts that the group's services may run on two nodes at once. */
-	bool accept_split_brain_risk;
-	/* If `limits_failovers` is set, `failovers` replaces all other failover limits (G10). */
-	bool limits_failovers;
-	uint8_t failovers;
-	char **notify; /* Command to run when the group's role on this node changes, or NULL. */
-	uint64_t notify_timeout_us;
-	/* The group must run on a node that has a standby of the named database; "" if not set. */
-	char standby_of_name[NAME_SIZE];
+#include "include/schema/as_members.h"
+#include "include/schema/group.h"
 };
 
 enum kernel_support { KERNEL_SUPPORT_AUTO, KERNEL_SUPPORT_OFF };
 
 struct exclusion_config {
-	char name[NAME_SIZE];
 	unsigned int line;
-	bool absolute;
-	uint8_t groups[GROUPS_MAX / 8]; /* bit i is set if group i belongs to the exclusion rule */
+#include "include/schema/as_members.h"
+#include "include/schema/exclusion.h"
 };
 
 enum monitor_type {
@@ -124,43 +116,11 @@ enum disk_method { DISK_SPACE, DISK_READ, DISK_WRITE };
 struct monitor_config {
 	struct core_monitor_config;
 	unsigned int line;
-	char comment[128];
-	enum monitor_type type;
-	uint64_t interval_us, timeout_us, first_wait_us;
-	/* How long the failed checks of a busy unit do not count (M12); 0: they always count. */
-	uint64_t progress_timeout_us;
-	uint8_t retries; /* An error is reported after retries + 1 consecutive failed checks. */
-	uint8_t rise;	 /* Consecutive successful checks that clear an error. */
-	bool retry_on_timeout;	 /* If false, a timeout is an error immediately. */
-	bool recover_on_timeout; /* If false, a timeout is only reported. */
-	/* 0: always check; 1: check only while the target group or resource is online. */
-	uint8_t timing;
-	/* Commands to run before each recovery step, or NULL. */
-	char **before_restart, **before_failover, **before_final;
 	/* for a fip monitor: the monitored resource; UINT16_MAX for other types */
 	uint16_t resource;
-	bool check_link;  /* for a fip monitor: also check the link */
-	char **addresses; /* for a ping monitor; a reply from any of the addresses is enough */
-	char *interface;  /* for a link monitor */
-	char **command;	  /* for a script monitor */
-	char *user;	  /* for a script monitor: the user that runs the command */
-	char *pid_file;	  /* for a pid monitor */
-	char *process;	  /* for a process monitor: name or full path of the program */
-	uint32_t minimum; /* for a process monitor: the number of processes required */
-	char *watchdog;	  /* for a userspace monitor: the watchdog device to feed, or NULL */
-	char *unit;	  /* for a systemd monitor */
-	char *address;	  /* for a tcp or udp monitor: a numeric address */
-	uint16_t port;	  /* for a tcp or udp monitor */
-	/* for a tcp or udp monitor: its dialog (lib/util/dialog.h), by name or in full; or NULL */
-	char *protocol, *send, *expect, *quit;
-	char *url;	 /* for an http monitor: http[s]://numeric-address[:port]/path */
-	char *http_host; /* for an http monitor: the virtual host, or NULL */
-	/* for an http monitor: the expected status; 0 accepts any below 400 */
-	uint16_t http_status;
-	char *path; /* for a disk monitor: mount point, file or block device */
-	enum disk_method method;
-	/* for a disk monitor: the share of used space that counts as an error */
-	uint8_t limit_percent;
+#include "include/schema/as_members.h"
+#include "include/schema/monitor.h"
+#include "include/schema/monitor_types.h"
 };
 
 #define FENCE_DEVICES_MAX 32
@@ -172,18 +132,9 @@ enum fence_cuts { FENCE_CUTS_POWER, FENCE_CUTS_STORAGE };
 
 /* A fence agent with its parameters (docs/design/fencing.md). Strings are allocated. */
 struct fence_device_config {
-	char name[NAME_SIZE];
 	unsigned int line;
-	char comment[128];
-	char *agent;  /* a name in /usr/sbin or /usr/libexec/holdfast, or a path */
-	uint8_t cuts; /* enum fence_cuts */
-	/* compare the machine identity that the device reports with the node's (X18) */
-	bool check_identity;
-	/* Time limit for one attempt of an action, including reading back the power state. */
-	uint64_t timeout_us;
-	bool timeout_is_auto;
-	char **parameters; /* "name=value", NULL-terminated; NULL: none */
-	char **secrets;	   /* "name=file": the value is the first line of the file */
+#include "include/schema/as_members.h"
+#include "include/schema/fence_device.h"
 };
 
 /* One device of a fencing level, written as "device:plug". */
@@ -214,17 +165,11 @@ struct fence_outlet {
 #define CONFIG_FENCE_POWER_ON_US (90 * USEC_PER_SEC)
 
 struct fencing_config {
-	/*
-	 * The value of the setting `action`: 0 for "reboot", 1 for "off". With "reboot", the node
-	 * is powered on again after it is confirmed off.
-	 */
-	uint8_t off;
-	uint8_t retries;
-	uint64_t retry_wait_us, priority_us, check_interval_us;
-	bool priority_is_auto;
 	uint8_t n_devices;
 	struct fence_device_config devices[FENCE_DEVICES_MAX];
 	unsigned int line; /* line of the section in the file, or 0 if it is absent */
+#include "include/schema/as_members.h"
+#include "include/schema/fencing.h"
 };
 
 /* The settings of a watchdog. `device` is NULL if there is no watchdog. */
@@ -238,10 +183,9 @@ struct watchdog_config {
 
 /* The quorum disk (docs/design/disk.md). `device` is NULL if there is none. */
 struct quorum_disk_config {
-	char *device;
-	char id[DISK_ID_SIZE]; /* The ID that the label on the device must have. */
-	uint64_t timeout_us;
 	unsigned int line;
+#include "include/schema/as_members.h"
+#include "include/schema/quorum_disk.h"
 };
 
 /* ---- replicated volumes (docs/design/volumes.md) ---- */
@@ -256,10 +200,9 @@ struct quorum_disk_config {
 
 /* Where each node stores volume replicas. `volume_group` is NULL if volumes are not configured. */
 struct storage_config {
-	char *volume_group, *thin_pool;
-	/* Preferred replication link, counted from 1; 0 lets config_rank_replica_links() choose. */
-	uint8_t link;
 	unsigned int line;
+#include "include/schema/as_members.h"
+#include "include/schema/storage.h"
 };
 
 struct volume_config {
@@ -301,26 +244,9 @@ struct database_config {
 
 /* How other sites reach this cluster. `address` is NULL if sites are not configured. */
 struct local_site_config {
-	char *address;
-	uint16_t port;
-	uint32_t buffer_mib;
-	uint64_t start_wait_us;
-	/*
-	 * Whether operators may pair sites. This is a security trade-off: an operator can gain root
-	 * access by pairing a site under their own control.
-	 */
-	bool operators_pair;
-	/*
-	 * Duration of the site lease. This and the following fields configure the election of the
-	 * active site (docs/design/sites.md).
-	 */
-	uint64_t lease_us;
-	char **etcd; /* URLs of the etcd members; NULL if etcd is not used. */
-	char *etcd_ca, *etcd_certificate, *etcd_key, *etcd_user, *etcd_password_file;
-	bool failover_manual;
-	uint64_t failover_after_us, failover_hold_us;
-	uint8_t failover_limit;
 	unsigned int line;
+#include "include/schema/as_members.h"
+#include "include/schema/site.h"
 };
 
 struct site_config {
@@ -410,26 +336,15 @@ struct managed_config {
 enum machine_kind { MACHINE_DETECTED, MACHINE_PHYSICAL, MACHINE_VIRTUAL };
 
 struct node_config {
-	char name[NAME_SIZE];
 	unsigned int line;
-	uint32_t votes;
-	bool witness;
 	/* The witness has `witness_key` instead of the cluster key (docs/design/witness.md). */
 	bool keyless;
-	uint8_t witness_key[CONFIG_WITNESS_KEY_BYTES];
-	uint16_t witness_port; /* the UDP port of holdfast-witness, if `keyless` */
-	/*
-	 * The node was removed from the cluster. Its entry remains in the list so that node IDs do
-	 * not shift (docs/design/protocol.md, J8). A removed node is treated like a witness that
-	 * has no vote and no address.
-	 */
-	bool removed;
-	uint8_t machine; /* enum machine_kind */
 	uint8_t n_links;
 	struct sockaddr_storage link[LINKS_MAX];
-	uint64_t fence_delay_us;
 	uint8_t n_fence_levels;
 	struct fence_level_config fence[FENCE_LEVELS_MAX];
+#include "include/schema/as_members.h"
+#include "include/schema/node.h"
 };
 
 /* Values that the file does not set are zero until config_derive_timing() fills them in. */
@@ -443,14 +358,6 @@ struct timing_config {
 #define CONFIG_ARBITERS_MAX	4
 
 struct config {
-	char cluster_name[NAME_SIZE];
-	uint16_t port;
-	enum takeover takeover;
-	/* The arbiter addresses, or NULL. A reply from any one of them is enough. */
-	char **arbiters;
-	bool manual_mode;	/* the setting; config_is_manual_mode() says whether it applies */
-	uint8_t kernel_support; /* enum kernel_support */
-	uint8_t quorum_loss; /* enum final_action; FINAL_STOP_GROUP only stops the groups (W5). */
 	struct timing_config timing;
 	uint8_t n_nodes, n_links;
 	uint16_t n_groups, n_resources;
@@ -480,24 +387,11 @@ struct config {
 	struct pair_config pairs[VOLUMES_MAX];
 	struct account_config accounts[ACCOUNTS_MAX];
 	struct token_config tokens[TOKENS_MAX];
-	uint64_t planned_grace_us; /* How long planned work causes no alert. */
 	struct {
 		char **mail, **snmp, *community; /* each may be NULL */
 	} alerts;
-	uint16_t channel_port;	/* TCP port for connections between the nodes' daemons. */
-	char *script_directory; /* Holds the scripts for `holdfast script run`. */
-	/*
-	 * For tests: a command that runs instead of power-off and reboot. If NULL, logind is used.
-	 */
-	char *power_command;
-	char *key_file, *state_directory, *socket_path, *run_directory;
 	/* The name of the system group that is granted each permission level. */
 	char *access_group[VARLINK_ACCESS_COUNT_];
-	/* The system group that has the configure role, or NULL while that role is off. */
-	char *configure_group;
-	char **offered_units; /* that the configure role may protect, or NULL */
-	bool realtime;	      /* Request real-time scheduling. */
-	uint32_t event_records;
 	/*
 	 * Set by config_load(). `hash` covers all shared settings, `safety_hash` the nodes, votes
 	 * and takeover settings, and `objects_hash` the lists of groups, resources and monitors.
@@ -505,6 +399,8 @@ struct config {
 	uint64_t hash, safety_hash, objects_hash;
 	/* Line of each key of `cluster`, in the order of the key table; 0: not set. */
 	unsigned int key_line[CONFIG_CLUSTER_KEYS_MAX];
+#include "include/schema/as_members.h"
+#include "include/schema/cluster.h"
 };
 
 /*

@@ -4,9 +4,8 @@
 
 /*
  * Table-driven description of configuration keys. One entry per key drives parsing, defaults,
- * detection of unknown keys, config_print() and comparisons; a test also checks it against the
- * manual page. Used by the configuration code and by resource types, which define their own keys
- * (include/resource_type.h).
+ * detection of unknown keys, config_print(), comparisons and the manual page. The entries are in
+ * include/schema/.
  */
 
 #include "include/config.h"
@@ -112,12 +111,16 @@ struct config_key {
 	uint64_t min, max;
 	/* The default value in the syntax of the file, without quotes; NULL if there is none. */
 	const char *default_value;
-	/*
-	 * Describes the key in the error message that appears if a required key is missing. The
-	 * full documentation is in holdfast.conf(5).
-	 */
+	/* One sentence for lists of keys, completion, error messages and holdfast.conf(5). */
 	const char *help;
 };
+
+/* The rest of a key's entry in holdfast.conf(5). Only packaging/schema/key_manual.py sees it. */
+#ifdef HF_KEY_MANUAL
+#define MANUAL(text) .manual = text
+#else
+#define MANUAL(text)
+#endif
 
 /* Helpers for key tables. */
 #define KEY(n, t)	    .name = (n), .type = &config_type_##t

@@ -169,35 +169,37 @@ static inline bool resource_starts_quickly(const struct resource_config *resourc
 	       (resource->type && resource->type->starts_quickly);
 }
 
+/* clang-format off */
 /* Key table entries for start_timeout and stop_timeout. */
-#define RESOURCE_TIMEOUT_KEY(word, least, most, standard)                                  \
-	{                                                                                  \
-		KEY(#word "_timeout", duration), AT(resource_config, word##_timeout_us),   \
-			.live = true, .min = least, .max = most, .default_value = standard \
-	}
-#define RESOURCE_TIMEOUT_KEYS(least, most, standard)        \
+#define RESOURCE_TIMEOUT_KEY(word, least, most, standard) \
+	{KEY(#word "_timeout", duration), AT(resource_config, word##_timeout_us), .live = true, \
+	 .min = least, .max = most, .default_value = standard, \
+	 .help = "Time after which a " #word " has failed."}
+#define RESOURCE_TIMEOUT_KEYS(least, most, standard) \
 	RESOURCE_TIMEOUT_KEY(start, least, most, standard), \
-		RESOURCE_TIMEOUT_KEY(stop, least, most, standard)
+	RESOURCE_TIMEOUT_KEY(stop, least, most, standard)
 
 /* Key table entry for `clone`, for types that can run as clones (G40). */
-#define RESOURCE_CLONE_KEY                                                                  \
-	{                                                                                   \
-		KEY("clone", bool), .alias = "everywhere", AT(resource_config, everywhere), \
-				    .default_value = "false"                                \
-	}
+#define RESOURCE_CLONE_KEY \
+	{KEY("clone", bool), .alias = "everywhere", AT(resource_config, everywhere), \
+	 .default_value = "false", .help = "Runs the resource on all nodes of the group."}
 
 /* Key table entry for verify_stop, for types whose driver has a footprint(). */
-#define RESOURCE_VERIFY_STOP                                                \
-	{                                                                   \
-		KEY("verify_stop", bool), AT(resource_config, verify_stop), \
-			.live = true, .default_value = "true"               \
-	}
+#define RESOURCE_VERIFY_STOP \
+	{KEY("verify_stop", bool), AT(resource_config, verify_stop), .live = true, \
+	 .default_value = "true", \
+	 .help = "Fails a stop that leaves processes, mounts, addresses or guests behind."}
 
 /* Key table entry for isolate_on_quorum_loss, for types that run processes (K18). */
-#define RESOURCE_ISOLATE                                                            \
-	{                                                                           \
-		KEY("isolate_on_quorum_loss", bool), AT(resource_config, isolated), \
-			.default_value = "false"                                    \
-	}
+#define RESOURCE_ISOLATE \
+	{KEY("isolate_on_quorum_loss", bool), AT(resource_config, isolated), \
+	 .default_value = "false", \
+	 .help = "Lets the kernel block the service's traffic when its node loses quorum.", \
+	 MANUAL("A takeover then waits for no watchdog, except with an arbiter. Shared data " \
+		"must be on volumes or reserved disks of the group. The start must leave a " \
+		"process running, and the stop must work without a network. A script or agent " \
+		"must not use su(1) or start a unit, and a unit must not be socket-activated. " \
+		"`/usr/share/doc/holdfast/guarantees.md` lists the ways around the isolation.")}
+/* clang-format on */
 
 #endif

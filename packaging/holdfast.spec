@@ -19,7 +19,7 @@ Packager:       @MAINTAINER@
 URL:            @URL@
 Source0:        @URL@holdfast-%{version}.tar.gz
 # Dependencies are named by capability, because package names differ between distributions.
-BuildRequires:  gcc >= 11, make, clang, llvm, pkgconfig, pam-devel, (sg3_utils-devel or libsgutils-devel)
+BuildRequires:  gcc >= 11, make, clang, llvm, python3, pkgconfig, pam-devel, (sg3_utils-devel or libsgutils-devel)
 @RPM_BUILD_REQUIRES@
 Recommends:     rsync
 Suggests:       python3 libpq net-snmp-utils

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 # All programs except the simulator are installed. tests/build compiles on all processors.
-shipped: $(filter-out %/holdfast-sim,$(PROGRAMS))
+shipped: $(filter-out %/holdfast-sim,$(PROGRAMS)) man
 build-shipped: libraries
 	+$(Q)tests/build shipped
 install: shipped ## install into DESTDIR and PREFIX

@@ -36,6 +36,7 @@ $(STORIES:%=$(B)/obj/tests/unit/%.o): %.o: %.c | cmocka
 wrap_fakes = $$(nm $< | sed -n 's/.* T __wrap_/-Wl,--wrap=/p')
 $(B)/test/test_%: $(B)/obj/tests/unit/test_%.o $(B)/obj/tests/unit/test.o $(TEST_LIBS)
 	$(call link,$(wrap_fakes) -lcmocka $(EXPAT_LIBS) $(REST_LIBS) $(DISK_LIBS) $(CURL_LIBS) $(PQ_LIBS))
+$(B)/test/test_config_man: | man
 $(B)/test/test_manager: | $(B)/bin/holdfast-manager
 $(B)/test/test_monitor: | $(B)/bin/holdfast-work
 check-unit: $(UNIT_TESTS) $(PROGRAMS) ## unit tests (cmocka) and golden files

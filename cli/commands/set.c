@@ -49,16 +49,22 @@ const json_t *config_describe_keys(struct cli *cli, const char *object)
 	return text ? run_tool(cli, "describe-keys", text, object, json_object()) : NULL;
 }
 
+/* Returns the key with its choices appended to its help. */
 static json_t *make_key_row(const json_t *key)
 {
-	const json_t *choices = field_get_array(key, "choices");
-	json_t *row = json_deep_copy(key);
+	const json_t *choice;
+	json_t *row = json_deep_copy(key), *meaning = json_copy(json_object_get(key, "help"));
+	const char *separator = " One of: ";
 
-	if (json_array_size(choices))
-		(void)json_object_set_new(row, "expects", json_deep_copy(choices));
-	else
-		(void)json_object_set_new(row, "expects",
-					  json_pack("[O]", json_object_get(key, "expects")));
+	field_each (choice, key, "choices") {
+		json_t *longer = json_sprintf("%s%s%s", json_string_value(meaning) ?: "", separator,
+					      json_string_value(choice));
+
+		json_decref(meaning);
+		meaning = longer;
+		separator = ", ";
+	}
+	(void)json_object_set_new(row, "help", meaning);
 	return row;
 }
 
@@ -67,7 +73,7 @@ static enum cli_exit list_keys(struct cli *cli, const char *object)
 	static const struct status_field columns[] = {
 		{"key", STATUS_TEXT, .column = "KEY"},
 		{"value", STATUS_TEXT, .column = "VALUE", .none = "-"},
-		{"expects", STATUS_JSON, .column = "ACCEPTS"},
+		{"help", STATUS_TEXT, .column = "MEANING"},
 		{}};
 	const json_t *reply = config_describe_keys(cli, object), *key;
 	json_t *rows = json_array();
@@ -78,7 +84,7 @@ static enum cli_exit list_keys(struct cli *cli, const char *object)
 	field_each (key, reply, "keys")
 		(void)json_array_append_new(rows, make_key_row(key));
 	render_table(&(struct render){.out = cli->out}, columns, rows);
-	fputs("\nholdfast.conf(5) explains the keys.\n", cli->out);
+	fputs("\nholdfast.conf(5) has their ranges and rules.\n", cli->out);
 	return CLI_OK;
 }
 

@@ -4,6 +4,7 @@ import json
 import re
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 from mkdocs.exceptions import PluginError
@@ -47,7 +48,11 @@ def link_man_page(match):
 
 def render_man_page(path):
     """Returns mandoc's HTML with Markdown headings, from which MkDocs builds the search index."""
-    html = subprocess.check_output(['mandoc', '-Thtml', '-Ofragment', path], encoding='utf-8')
+    page = path.read_text(encoding='utf-8')
+    if '\n.\\" keys ' in page:
+        generator = [sys.executable, '-B', 'packaging/schema/key_manual.py', path]
+        page = subprocess.check_output(generator, cwd=DOCS.parent, encoding='utf-8')
+    html = subprocess.check_output(['mandoc', '-Thtml', '-Ofragment'], input=page, encoding='utf-8')
     html = html.partition('<div class="manual-text">')[2].rpartition('</div>')[0]
     html = re.sub(r'</?section[^>]*>', '', html)
     html = re.sub(r'(?s)<a class="permalink"[^>]*>(.*?)</a>', r'\1', html)

@@ -83,7 +83,7 @@ static void handle_missing_keys(struct parser *parser, const struct object *obje
 			read_key_default(parser, object, key);
 		else if (key->required && object->setting)
 			config_report_error(parser->report, setting_line(object->setting),
-					    "%s: key \"%s\" is missing (%s)", object->label,
+					    "%s: key \"%s\" is missing. %s", object->label,
 					    key->name, key->help);
 	}
 }
@@ -115,7 +115,7 @@ static bool read_type_key(struct parser *parser, const struct object *object)
 		read_key_value(parser, object, key, type);
 	else if (key)
 		config_report_error(parser->report, setting_line(object->setting),
-				    "%s: key \"type\" is missing (%s)", object->label, key->help);
+				    "%s: key \"type\" is missing. %s", object->label, key->help);
 	return parser->report->errors == before;
 }
 

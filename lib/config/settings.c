@@ -504,9 +504,9 @@ static json_t *describe_shortcut(const struct config *config, const struct confi
 
 	shortcut->get(config, service, &list);
 	value = settings_list_join(&list);
-	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:[]}", "key", shortcut->name, "object",
+	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:[]}", "key", shortcut->name, "object",
 			 service->name, "value", value, "default", "", "expects", shortcut->expects,
-			 "choices");
+			 "help", shortcut->help, "choices");
 }
 
 static json_t *list_choices(const struct config_type *type)
@@ -526,8 +526,6 @@ static const char *describe_type(const struct config_key *key)
 {
 	const struct config_type *type = key->type;
 
-	if (key->help)
-		return key->help;
 	if (type == &config_type_command)
 		return "a program and its arguments";
 	if (type->kinds & KIND_GROUP)
@@ -546,10 +544,10 @@ static json_t *describe_key(const struct config *config, struct settings_target 
 {
 	_cleanup_free_ char *value = settings_format_value(config, target, key);
 
-	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:o}", "key", name, "object",
+	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:o}", "key", name, "object",
 			 settings_get_name(target), "value", value, "default",
-			 key->default_value ?: "", "expects", describe_type(key), "choices",
-			 list_choices(key->type));
+			 key->default_value ?: "", "expects", describe_type(key), "help",
+			 key->help, "choices", list_choices(key->type));
 }
 
 /* Adds a key unless an earlier one hides it. A hidden key of a monitor has CHECK_PREFIX. */

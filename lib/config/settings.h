@@ -81,7 +81,7 @@ _must_check_ int settings_check_delegated_edit(struct settings_edit *edit,
 
 /* A key of a service that stands for several edits. */
 struct settings_shortcut {
-	const char *name, *expects;
+	const char *name, *expects, *help;
 	bool creates_objects; /* It is applied first, so that other keys can refer to them. */
 	int (*set)(struct settings_edit *edit, const char *value);
 	/* Adds the words of the present value to `ret`, and may fill its buffer. */

@@ -351,6 +351,7 @@ static int set_addresses(struct settings_edit *edit, const char *value)
 const struct settings_shortcut settings_address_key = {
 	.name = "address",
 	.expects = "floating IPs with commas, such as 10.0.0.100/24",
+	.help = "The floating IPs, with commas, such as 10.0.0.100/24.",
 	.creates_objects = true,
 	.set = set_addresses,
 	.get = get_addresses};

@@ -80,7 +80,7 @@ static int set_ban(struct settings_edit *edit, const char *value)
 }
 
 static const struct settings_shortcut ban = {
-	.name = "ban", .expects = "nodes that must not run it", .set = set_ban, .get = get_ban};
+	.name = "ban", .expects = "nodes that must not run it", .help = "Nodes that must not run the service.", .set = set_ban, .get = get_ban};
 
 /* ---- lists of other services ---- */
 
@@ -165,6 +165,7 @@ static int set_together(struct settings_edit *edit, const char *value)
 static const struct settings_shortcut together = {
 	.name = "together",
 	.expects = "services on whose node it runs, and after which it starts",
+	.help = "Services on whose node this one runs, and after which it starts.",
 	.set = set_together,
 	.get = get_together};
 
@@ -243,6 +244,7 @@ static int set_apart(struct settings_edit *edit, const char *value)
 static const struct settings_shortcut apart = {
 	.name = "apart",
 	.expects = "services with which it shares a node only if no other is left",
+	.help = "Services with which this one shares a node only if no other is left.",
 	.set = set_apart,
 	.get = get_apart};
 

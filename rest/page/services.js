@@ -36,7 +36,7 @@ const rank = ({key}) => key in LABELS ? ORDER.indexOf(key) : ORDER.length;
 // are based, so that the cluster can tell whether another user has changed anything since.
 let draft = {};
 
-function settingField({key, value, expects, choices}, canEdit) {
+function settingField({key, value, help, choices}, canEdit) {
 	const shown = draft.values[key] ?? value, id = `key-${key}`;
 	const oninput = ({target}) => {
 		if (target.value === value)
@@ -49,7 +49,7 @@ function settingField({key, value, expects, choices}, canEdit) {
 	return h('div', {key, class: key in draft.values && 'changed'}, h('label', {for: id}, LABELS[key] ?? key),
 		choices.length > 0 ? h('select', common, [...new Set([value, ...choices])].map(c => h('option', {key: c, value: c, selected: c === shown}, c || 'not set')))
 			: h('input', {...common, value: shown, autocomplete: 'off', autocapitalize: 'none', spellcheck: 'false'}),
-		h('small', {id: `${id}-help`}, h('code', null, key), ' ', key in draft.values ? `is now ${value || 'not set'}` : choices.length === 0 && expects));
+		h('small', {id: `${id}-help`}, h('code', null, key), ' ', key in draft.values ? `is now ${value || 'not set'}` : help));
 }
 
 // An emptied field returns its key to the default.

@@ -37,10 +37,10 @@ CHANGES = [
     ),
     ('include/net.h', r'\tuint32_t refresh_s;', rf'\tuint32_t {KEY};\n\g<0>'),
     (
-        'lib/config/resource/fip.c',
-        r'\t\{KEY\("refresh",',
-        rf'\t{{KEY("{KEY}", number32), PRIV_AT(net_fip_config, {KEY}), .live = true, .max = 9, '
-        r'.default_value = "0"},\n\g<0>',
+        'include/schema/resource_fip.h',
+        r'ENTRY\(KEY\("refresh",',
+        rf'ENTRY(KEY("{KEY}", number32), PRIV_AT(net_fip_config, {KEY}), .live = true, .max = 9, '
+        r'.default_value = "0", .help = "A key of the next version.")\n\g<0>',
     ),
 ]
 

@@ -26,7 +26,7 @@ LIMITS = [
     (r'README\.md', r'volumes are replicated', 'simulated DRBD'),
     (r'README\.md', r'keeps services running', r'\(docs/guarantees\.md\)'),
     (r'README\.md|docs/install\.md', r'(?<!# )\bRHEL\b', 'never been built'),
-    (r'docs/man/holdfast\.conf\.5', r'\.B accept_split_brain_risk Accept', 'pulled network cable'),
+    (r'include/schema/group\.h', r'KEY\("accept_split_brain_risk', 'pulled network cable'),
 ]
 
 

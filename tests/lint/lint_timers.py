@@ -5,7 +5,9 @@ import re
 from lint_cache import snapshot
 
 REGISTER = 'tests/lint/timers.txt'
-SOURCES = r'(agent/(?!manager/report/)|disk/|fence/run/|lib/(resource|config)/).*\.[ch]'
+SOURCES = (
+    r'(agent/(?!manager/report/)|disk/|fence/run/|lib/(resource|config)/|include/schema/).*\.[ch]'
+)
 TIMER = re.compile(
     r'#define (\w+_(?:US|MS|S|TICKS|SAMPLES|TO_FAIL))\s|'
     r'KEY\("(\w+)", (?:(?:optional_)?duration|priority_delay|fence_timeout)\)'

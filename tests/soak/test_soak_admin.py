@@ -373,9 +373,6 @@ def test_every_key_is_changed_or_excluded():
     entries = set(' '.join(EXCLUDED_KEYS.values()).split())
     excluded = {key for key in table if {key, key.partition('.')[0]} & entries}
     assert table - excluded == set(KEYS), 'add a value or a reason to admin_keys.py'
-    source = Path(lib.TOP, 'lib/config/keys.c').read_text(encoding='utf-8')
-    names = {key.partition('.')[2] for key in table}
-    assert set(re.findall(r'KEY\("(\w+)"', source)) <= names, 'run make compat-snapshot'
 
 
 @pytest.mark.slow

@@ -6,7 +6,7 @@
  */
 
 #include "include/config.h"
-#include "lib/config/internal.h"
+#include "lib/config/change.h"
 #include "tests/unit/test.h"
 
 #include <errno.h>
@@ -32,9 +32,15 @@ static char *read_file_or_null(const char *path)
 	return text;
 }
 
+/*
+ * A key that has its default is left out, so a new key changes no golden file. A default that was
+ * not applied still shows, and tests/compat records the defaults themselves.
+ */
 static void print_resolved_config(const struct config *config, FILE *out)
 {
-	char *print = config_print(config), *budget = config_format_failover_times(config);
+	struct config_printer printer = {.config = config, .omit_defaults = true};
+	char *print = config_print_with_options(&printer, CONFIG_FILE, config);
+	char *budget = config_format_failover_times(config);
 
 	assert_non_null(print);
 	assert_non_null(budget);

@@ -1,17 +1,18 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Checks that holdfast.conf(5) documents exactly the keys of the key table, with their ranges and
- * defaults. Also checks that the examples in that page and in holdfast-two-nodes(7) load.
+ * Checks that the generated holdfast.conf(5) has exactly the keys of the compiled tables, with
+ * their ranges and defaults, and that its examples and those of holdfast-two-nodes(7) load.
  */
 
 #include "lib/config/internal.h"
 #include "tests/unit/test.h"
 #include "lib/util/parse.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <string.h>
 
-#define PAGE	  "docs/man/holdfast.conf.5"
+#define PAGE	  "build/man/holdfast.conf.5"
 #define TWO_NODES "docs/man/holdfast-two-nodes.7"
 #define PAGE_SIZE (128 * 1024)
 
@@ -106,13 +107,12 @@ static void expect_range(const char *entry, const struct config_key *key)
 	char text[2 * DURATION_STRLEN + 16], min[DURATION_STRLEN], max[DURATION_STRLEN];
 
 	if (key->type && key->type->unit)
-		snprintf(text, sizeof text, "\"%s\" to \"%s\"", format_duration(min, key->min),
+		snprintf(text, sizeof text, "%s to %s", format_duration(min, key->min),
 			 format_duration(max, key->max));
 	else if (key->type == &config_type_percent)
-		snprintf(text, sizeof text, "\"%" PRIu64 "%%\" to \"%" PRIu64 "%%\"", key->min,
-			 key->max);
+		snprintf(text, sizeof text, "%" PRIu64 "%% to %" PRIu64 "%%", key->min, key->max);
 	else if (key->type && (key->type->kinds & KIND_LIST))
-		snprintf(text, sizeof text, "%" PRIu64 " to %" PRIu64 " ", key->min, key->max);
+		snprintf(text, sizeof text, "%" PRIu64 " to %" PRIu64, key->min, key->max);
 	else if (key->max)
 		snprintf(text, sizeof text, "%" PRIu64, key->max);
 	else
@@ -130,9 +130,7 @@ static void expect_default(const char *entry, const struct config_key *key)
 	}
 	if (!key->default_value)
 		return;
-	snprintf(text, sizeof text,
-		 key->type->kinds & KIND_STRING ? "default \"%s\"" : "default %s",
-		 key->default_value);
+	snprintf(text, sizeof text, "default %s)", key->default_value);
 	expect_in_entry(entry, key, text);
 }
 
@@ -142,7 +140,7 @@ static void check_key(const char *section, const struct config_keys *keys,
 	char head[64], *entry;
 	const char *start;
 
-	snprintf(head, sizeof head, "\n.TP\n.B %s\n", key->name);
+	snprintf(head, sizeof head, "\n.TP\n\\fB%s\\fR", key->name);
 	start = strstr(section, head);
 	if (!start)
 		fail_msg("%s does not describe key \"%s\" of %s", PAGE, key->name, keys->location);
@@ -170,6 +168,21 @@ TEST(every_key_is_documented)
 	}
 }
 
+/* The limit keeps a row of `holdfast set OBJECT` and a line of the completion readable. */
+TEST(every_key_has_a_sentence_of_help)
+{
+	struct config_keys keys;
+
+	for (size_t i = CONFIG_FILE + 1; config_get_key_table(i, &keys); i++)
+		for (const struct config_key *key = keys.keys; key->name; key++) {
+			size_t n = strlen(key->help ?: "");
+
+			if (n == 0 || n > 80 || !isupper(key->help[0]) || key->help[n - 1] != '.')
+				fail_msg("\"%s\" of %s needs a sentence of at most 80 bytes",
+					 key->name, keys.location);
+		}
+}
+
 static bool has_key(const struct config_keys *keys, const char *name)
 {
 	for (const struct config_key *key = keys->keys; key->name; key++)
@@ -188,8 +201,8 @@ TEST(no_unknown_key_is_documented)
 
 		if (!section)
 			continue;
-		for (char *p = section; (p = strstr(p, "\n.TP\n.B ")); p++) {
-			assert_int_equal(sscanf(p, " .TP .B %63[^\n]", name), 1);
+		for (char *p = section; (p = strstr(p, "\n.TP\n\\fB")); p++) {
+			assert_int_equal(sscanf(p, " .TP \\fB%63[^\\]", name), 1);
 			if (!has_key(&keys, name))
 				fail_msg("%s describes \"%s\", which is no key of %s", PAGE, name,
 					 keys.location);

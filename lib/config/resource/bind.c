@@ -3,16 +3,8 @@
 #include "include/config_mounts.h"
 #include "lib/config/resource/disk.h"
 
-/* clang-format off */
-static const struct config_key keys[] = {
-	{.name = "source", .type = &disk_path_type, PRIV_AT(bind_priv, source), .required = true,
-	 .help = "directory below the mount point of a disk resource of the same group"},
-	{.name = "mount_point", .type = &disk_path_type, PRIV_AT(bind_priv, mount_point),
-	 .required = true, .help = "directory where the source also appears"},
-	RESOURCE_TIMEOUT_KEYS(SECONDS(5), HOURS(24), "1m"),
-	{.name = NULL},
-};
-/* clang-format on */
+#include "include/schema/as_table.h"
+#include "include/schema/resource_bind.h"
 
 const struct resource_config *bind_find_disk(const struct config *config,
 					     const struct resource_config *bind)

@@ -2,14 +2,8 @@
 /* The resource type connections: the tracked connections of a firewall or NAT router. */
 #include "lib/config/resource/connections.h"
 
-/* clang-format off */
-static const struct config_key keys[] = {
-	{KEY("wait", duration), PRIV_AT(connections_priv, wait_us), .live = true, .min = MS(10),
-	 .max = SECONDS(60), .default_value = "1s"},
-	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(1), "15s"),
-	{.name = NULL},
-};
-/* clang-format on */
+#include "include/schema/as_table.h"
+#include "include/schema/resource_connections.h"
 
 static bool depends_directly_on(const struct resource_config *resource, uint16_t index)
 {

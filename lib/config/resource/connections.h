@@ -5,7 +5,8 @@
 #include "include/resource_type.h"
 
 struct connections_priv {
-	uint64_t wait_us;
+#include "include/schema/as_members.h"
+#include "include/schema/resource_connections.h"
 };
 
 #endif

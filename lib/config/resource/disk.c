@@ -86,21 +86,8 @@ static const struct config_type device = {.expect = "a device in quotes",
 					  .print = config_print_text,
 					  .free = config_free_text};
 
-/* clang-format off */
-static const struct config_key keys[] = {
-	{.name = "device", .type = &device, PRIV_AT(disk_priv, device), .required = true,
-	 .help = "device with the file system, such as /dev/vg1/data or UUID=..."},
-	{.name = "mount_point", .type = &disk_path_type, PRIV_AT(disk_priv, mount_point),
-	 .required = true, .help = "directory where the file system is mounted"},
-	{.name = "filesystem", .type = &option_word, PRIV_AT(disk_priv, filesystem)},
-	{.name = "options", .type = &option_word, PRIV_AT(disk_priv, options)},
-	{KEY("lvm", bool), PRIV_AT(disk_priv, lvm), .default_value = "false"},
-	{KEY("reservation", bool), PRIV_AT(disk_priv, reservation), .default_value = "false"},
-	{KEY("check", bool), PRIV_AT(disk_priv, check), .live = true, .default_value = "true"},
-	RESOURCE_TIMEOUT_KEYS(SECONDS(5), HOURS(24), "5m"),
-	{.name = NULL},
-};
-/* clang-format on */
+#include "include/schema/as_table.h"
+#include "include/schema/resource_disk.h"
 
 /*
  * Reports an error if two node names have the same 16-bit hash. A SCSI reservation key identifies a

@@ -8,8 +8,8 @@
 #include <string.h>
 
 struct disk_priv {
-	char *device, *mount_point, *filesystem, *options;
-	bool lvm, check, reservation;
+#include "include/schema/as_members.h"
+#include "include/schema/resource_disk.h"
 };
 
 /*
@@ -38,7 +38,8 @@ void disk_check_mount_point(const struct config *config, const struct resource_c
 char *disk_list_foreign_devices(const struct config *config, uint16_t group);
 
 struct bind_priv {
-	char *source, *mount_point;
+#include "include/schema/as_members.h"
+#include "include/schema/resource_bind.h"
 };
 
 /* Returns the disk that has the source of a bind mount. In a valid configuration, there is one. */

@@ -4,32 +4,8 @@
 
 #include "include/config_guests.h"
 
-/* clang-format off */
-static const struct config_key keys[] = {
-	{KEY("start", command), PRIV_AT(exec_priv, start), AUX_AT(exec_priv, user),
-	 .min = 1, .max = CONFIG_ARGV_MAX,
-	 .required = true, .help = "program that starts the resource, with arguments"},
-	{KEY("stop", command), PRIV_AT(exec_priv, stop), AUX_AT(exec_priv, user),
-	 .min = 1, .max = CONFIG_ARGV_MAX,
-	 .required = true, .help = "program that stops the resource, with arguments"},
-	{KEY("status", command), PRIV_AT(exec_priv, status), AUX_AT(exec_priv, user),
-	 .min = 1, .max = CONFIG_ARGV_MAX, .live = true},
-	RESOURCE_CLONE_KEY,
-	{KEY("promote", command), PRIV_AT(exec_priv, promote), AUX_AT(exec_priv, user),
-	 .min = 1, .max = CONFIG_ARGV_MAX},
-	{KEY("demote", command), PRIV_AT(exec_priv, demote), AUX_AT(exec_priv, user),
-	 .min = 1, .max = CONFIG_ARGV_MAX},
-	{KEY("user", account), PRIV_AT(exec_priv, user)},
-	{KEY("watch_processes", bool), PRIV_AT(exec_priv, watch_processes), .live = true,
-	 .default_value = "true"},
-	RESOURCE_ISOLATE,
-	RESOURCE_VERIFY_STOP,
-	{KEY("guests", guests), PRIV_AT(exec_priv, guests),
-	 .min = 1, .max = GUESTS_MAX, .live = true},
-	RESOURCE_TIMEOUT_KEYS(MS(100), HOURS(24), "30m"),
-	{.name = NULL},
-};
-/* clang-format on */
+#include "include/schema/as_table.h"
+#include "include/schema/resource_exec.h"
 
 static bool get_required_program(const struct resource_config *r, unsigned int i,
 				 char ret[static RESOURCE_PREREQ_SIZE])

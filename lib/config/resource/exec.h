@@ -5,12 +5,8 @@
 #include "include/resource_type.h"
 
 struct exec_priv {
-	char **start, **stop;
-	char **status;		  /* NULL: the resource has no probe */
-	char **promote, **demote; /* either both commands are set or neither is */
-	char *user;		  /* the account that runs the commands; NULL: root */
-	char **guests;		  /* see include/config_guests.h; NULL: not declared */
-	bool watch_processes;
+#include "include/schema/as_members.h"
+#include "include/schema/resource_exec.h"
 };
 
 #endif

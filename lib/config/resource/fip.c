@@ -173,34 +173,8 @@ static void check_routes(const struct config_slot *slot, struct config_report *r
 static const struct config_type routes = ROUTES("10.9.0.0/16 via 10.0.0.9");
 static const struct config_type rules = ROUTES("table 100");
 
-/* clang-format off */
-static const struct config_key keys[] = {
-	{.name = "address", .type = &address, PRIV_AT(net_fip_config, family), .required = true,
-	 .help = "floating IP, such as 10.0.0.100/24"},
-	{KEY("interface", interface_name), PRIV_AT(net_fip_config, interface)},
-	{KEY("virtual_mac", virtual_mac), PRIV_AT(net_fip_config, virtual_mac),
-	 AUX_AT(net_fip_config, has_virtual_mac)},
-	{.name = "routed", .type = &fip_routed_type, PRIV_AT(net_fip_config, routed)},
-	{KEY("check", duration_ms), PRIV_AT(net_fip_config, check_ms), .live = true,
-	 .max = SECONDS(10), .default_value = "300ms"},
-	{KEY("refresh", duration_s), PRIV_AT(net_fip_config, refresh_s), .live = true,
-	 .max = HOURS(24), .default_value = "1m"},
-	{KEY("uplinks", interfaces), PRIV_AT(net_fip_config, uplinks), .live = true, .min = 1,
-	 .max = UPLINKS_MAX},
-	{KEY("link_timeout", duration), PRIV_AT(net_fip_config, link_timeout_us), .live = true,
-	 .max = HOURS(1), .default_value = "300ms"},
-	{KEY("source", bool), PRIV_AT(net_fip_config, source), .live = true,
-	 .default_value = "false"},
-	{KEY("reset_connections", bool), PRIV_AT(net_fip_config, reset_connections), .live = true,
-	 .default_value = "true"},
-	{.name = "routes", .type = &routes, PRIV_AT(net_fip_config, routes),
-	 AUX_AT(net_fip_config, n_routes), .live = true, .min = 1, .max = NET_ROUTES_MAX},
-	{.name = "rules", .type = &rules, PRIV_AT(net_fip_config, routes),
-	 AUX_AT(net_fip_config, n_routes), .live = true, .min = 1, .max = NET_ROUTES_MAX},
-	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(1), "15s"),
-	{.name = NULL},
-};
-/* clang-format on */
+#include "include/schema/as_table.h"
+#include "include/schema/resource_fip.h"
 
 /* ---- checks ---- */
 

@@ -46,22 +46,8 @@ static const struct config_type plain_path = {.expect = "a path in quotes",
 					      .free = config_free_text};
 
 /* The limits of the two periods are those of nfsd and lockd. */
-/* clang-format off */
-static const struct config_key keys[] = {
-	{.name = "exports", .type = &export_list, PRIV_AT(nfs_priv, exports), .min = 1,
-	 .max = NFS_EXPORTS_MAX, .required = true,
-	 .help = "directories and their clients, as in exports(5)"},
-	{.name = "state_directory", .type = &plain_path, PRIV_AT(nfs_priv, state_directory),
-	 .required = true,
-	 .help = "directory for the recovery state, on a disk of the group, outside the exports"},
-	{KEY("lease_time", duration), PRIV_AT(nfs_priv, lease_us), .min = SECONDS(10),
-	 .max = SECONDS(240), .default_value = "15s"},
-	{KEY("grace_time", duration), PRIV_AT(nfs_priv, grace_us), .min = SECONDS(10),
-	 .max = SECONDS(240), .default_value = "1m"},
-	RESOURCE_TIMEOUT_KEYS(SECONDS(5), HOURS(1), "2m"),
-	{.name = NULL},
-};
-/* clang-format on */
+#include "include/schema/as_table.h"
+#include "include/schema/resource_nfs.h"
 
 /* Returns the innermost disk in the group of `r` that contains `path`, or NO_RESOURCE. */
 static uint16_t find_disk(const struct config *config, const struct resource_config *r,

@@ -5,9 +5,8 @@
 #include "include/resource_type.h"
 
 struct nfs_priv {
-	char **exports;
-	char *state_directory;
-	uint64_t lease_us, grace_us;
+#include "include/schema/as_members.h"
+#include "include/schema/resource_nfs.h"
 };
 
 /*

@@ -80,33 +80,8 @@ static const struct config_type agent_name = {.expect = "the name of a resource 
 					      .print = config_print_text,
 					      .free = config_free_text};
 
-/* clang-format off */
-static const struct config_key keys[] = {
-	{.name = "agent", .type = &agent_name, PRIV_AT(ocf_priv, agent), .required = true,
-	 .help = "provider and name of the resource agent, such as heartbeat:IPaddr2"},
-	{KEY("parameters", parameters), PRIV_AT(ocf_priv, parameters), .max = 64},
-	{KEY("secrets", secrets), PRIV_AT(ocf_priv, secrets), AUX_AT(ocf_priv, parameters),
-	 .max = 32},
-	{KEY("check_interval", duration_s), PRIV_AT(ocf_priv, check_interval_s), .live = true,
-	 .max = HOURS(24), .default_value = "0s"},
-	{KEY("check_timeout", duration_s), PRIV_AT(ocf_priv, check_timeout_s), .live = true,
-	 .max = HOURS(1), .default_value = "0s"},
-	RESOURCE_CLONE_KEY,
-	{KEY("promotable", bool), PRIV_AT(ocf_priv, promotable), .default_value = "true"},
-	{KEY("monitor_interval", duration), PRIV_AT(ocf_priv, monitor_interval_us), .live = true,
-	 .min = SECONDS(1), .max = HOURS(1), .default_value = "5s"},
-	{KEY("hang_timeout", duration), PRIV_AT(ocf_priv, hang_timeout_us), .live = true,
-	 .min = SECONDS(5), .max = HOURS(1), .default_value = "8s"},
-	{KEY("replication_check", command), PRIV_AT(ocf_priv, replication_check),
-	 .min = 1, .max = CONFIG_ARGV_MAX},
-	RESOURCE_ISOLATE,
-	RESOURCE_VERIFY_STOP,
-	{KEY("guests", guests), PRIV_AT(ocf_priv, guests),
-	 .min = 1, .max = GUESTS_MAX, .live = true},
-	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(24), "1m"),
-	{.name = NULL},
-};
-/* clang-format on */
+#include "include/schema/as_table.h"
+#include "include/schema/resource_ocf.h"
 
 static bool get_required_agent(const struct resource_config *r, unsigned int i,
 			       char ret[static RESOURCE_PREREQ_SIZE])

@@ -15,16 +15,8 @@
 _must_check_ int ocf_agent_path(const char *agent, char ret[static OCF_PATH_SIZE]);
 
 struct ocf_priv {
-	char *agent;	   /* the agent's name, such as "heartbeat:IPaddr2" */
-	char **parameters; /* the agent's parameters, each as "name=value" */
-	char **secrets;	   /* "name=file": the value is the first line of the file */
-	char **guests;	   /* see include/config_guests.h; NULL: not declared */
-	/* For a resource that is not a clone; 0: what the agent's metadata recommends. */
-	uint32_t check_interval_s, check_timeout_s;
-	/* The remaining fields apply only to clones. */
-	bool promotable;
-	uint64_t monitor_interval_us, hang_timeout_us;
-	char **replication_check; /* program and arguments; NULL: the shipped check, if any */
+#include "include/schema/as_members.h"
+#include "include/schema/resource_ocf.h"
 };
 
 /*

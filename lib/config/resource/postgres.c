@@ -8,23 +8,8 @@
 
 #define DATABASE_ID_FLAG 0x80000000U /* never set in the ID of a volume */
 
-/* clang-format off */
-static const struct config_key keys[] = {
-	{KEY("data_directory", path), PRIV_AT(postgres_priv, data_directory), .required = true,
-	 .help = "data directory of PostgreSQL, the same on all nodes"},
-	{KEY("config_file", path), PRIV_AT(postgres_priv, config_file)},
-	{KEY("port", number16), PRIV_AT(postgres_priv, port), .min = 1, .max = UINT16_MAX,
-	 .default_value = "5432"},
-	{KEY("user", account), PRIV_AT(postgres_priv, user), .default_value = "postgres"},
-	{KEY("id", number32), PRIV_AT(postgres_priv, id), .max = INT32_MAX, .default_value = "0"},
-	{KEY("standby_timeout", duration), PRIV_AT(postgres_priv, standby_timeout_us), .live = true,
-	 .min = MS(500), .max = HOURS(1), .default_value = "3s"},
-	{KEY("synchronous_strict", bool), PRIV_AT(postgres_priv, strict), .live = true,
-	 .default_value = "false"},
-	RESOURCE_TIMEOUT_KEYS(SECONDS(15), HOURS(24), "30m"),
-	{.name = NULL},
-};
-/* clang-format on */
+#include "include/schema/as_table.h"
+#include "include/schema/resource_postgres.h"
 
 /*
  * Returns the configuration of the database. The database ID is derived from the name and the data

@@ -5,11 +5,8 @@
 #include "include/resource_type.h"
 
 struct postgres_priv {
-	char *data_directory, *config_file, *user;
-	uint16_t port;
-	uint32_t id;
-	uint64_t standby_timeout_us;
-	bool strict;
+#include "include/schema/as_members.h"
+#include "include/schema/resource_postgres.h"
 };
 
 #endif

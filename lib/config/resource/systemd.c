@@ -11,8 +11,8 @@
 #define LOCAL_DIRECTORIES_MAX 64
 
 struct unit_priv {
-	char *unit; /* the unit's name, such as "nginx.service" */
-	char **compared_paths;
+#include "include/schema/as_members.h"
+#include "include/schema/resource_systemd.h"
 };
 
 static int parse_directory(const struct config_slot *slot, const char *text,
@@ -32,27 +32,8 @@ static const struct config_type config_type_directories = {
 	.print = config_print_string_list,
 	.free = config_free_string_list};
 
-/* clang-format off */
-static const struct config_key keys[] = {
-	{KEY("unit", unit), PRIV_AT(unit_priv, unit), .required = true,
-	 .help = "name of the unit, such as nginx.service"},
-	{KEY("compared_paths", directories), PRIV_AT(unit_priv, compared_paths),
-	 .live = true, .min = 1, .max = 32},
-	RESOURCE_ISOLATE,
-	{KEY("best_effort_isolation", bool), AT(resource_config, best_effort_isolation),
-	 .default_value = "false"},
-	{KEY("read_only_shares", bool), AT(resource_config, read_only_shares),
-	 .default_value = "false"},
-	{KEY("local_data", bool), AT(resource_config, local_data), .live = true,
-	 .default_value = "false"},
-	{KEY("local_directories", directories), AT(resource_config, local_directories),
-	 .min = 1, .max = LOCAL_DIRECTORIES_MAX, .live = true},
-	RESOURCE_CLONE_KEY,
-	RESOURCE_VERIFY_STOP,
-	RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(24), "90s"),
-	{.name = NULL},
-};
-/* clang-format on */
+#include "include/schema/as_table.h"
+#include "include/schema/resource_systemd.h"
 
 static const char *get_unit(const struct resource_config *r)
 {

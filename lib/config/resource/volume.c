@@ -2,15 +2,8 @@
 /* The resource type volume: a replicated volume (docs/design/volumes.md). */
 #include "include/resource_type.h"
 
-/* clang-format off */
-static const struct config_key keys[] = {
-	{KEY("volume", volume), AT(resource_config, volume), .required = true,
-	 .help = "name of the replicated volume, which appears as /dev/holdfast/volume/NAME on "
-		 "the active node"},
-	RESOURCE_TIMEOUT_KEYS(SECONDS(5), HOURS(24), "1m"),
-	{.name = NULL},
-};
-/* clang-format on */
+#include "include/schema/as_table.h"
+#include "include/schema/resource_volume.h"
 
 static void check_volume_config(const struct config *config, uint16_t index,
 				struct config_report *report)
