@@ -114,13 +114,13 @@ $(B)/obj/%.o: %.c | libraries
 
 # Text files that are embedded in programs, each as a C array.
 text_array = $(call say,GEN,$@)mkdir -p $(@D); packaging/embed-file text $< $(1) >$@
-$(B)/obj/lib/varlink/io.holdfast.Agent.varlink.c: lib/varlink/io.holdfast.Agent.varlink
+$(B)/obj/lib/varlink/io.holdfast.Agent.varlink.c: build/schema/io.holdfast.Agent.varlink
 	$(call text_array,agent_varlink)
 $(B)/obj/lib/varlink/org.varlink.service.varlink.c: lib/varlink/org.varlink.service.varlink
 	$(call text_array,service_varlink)
-$(B)/obj/rest/openapi.json.c: rest/openapi.json
+$(B)/obj/rest/openapi.json.c: build/schema/openapi.json
 	$(call text_array,rest_openapi_json)
-PAGE := $(wildcard rest/page/*.html rest/page/*.css rest/page/*.js rest/page/*.svg)
+PAGE := $(wildcard rest/page/*.html rest/page/*.css rest/page/*.js rest/page/*.svg) build/schema/fields.js
 $(PAGE:%=$(B)/obj/%.c): $(B)/obj/%.c: %
 	$(call text_array,page_$(subst .,_,$(notdir $<)))
 TEXTS := $(B)/obj/lib/varlink/io.holdfast.Agent.varlink.o $(B)/obj/lib/varlink/org.varlink.service.varlink.o $(B)/obj/rest/openapi.json.o $(PAGE:%=$(B)/obj/%.o)
@@ -173,9 +173,17 @@ $(B)/lib/libipc.a: $(B)/obj/agent/work_form.o
 
 # ---- what follows from include/schema; it is the same for all flavours ----
 GENERATORS := $(wildcard packaging/schema/*.py)
+generate = $(call say,GEN,$@)mkdir -p $(@D); python3 -B packaging/schema/$(1) >$@.$$$$ && mv $@.$$$$ $@
+INTERFACES := $(GENERATORS) include/schema/status.h lib/varlink/io.holdfast.Agent.varlink
+build/schema/io.holdfast.Agent.varlink: $(INTERFACES) | libraries
+	$(call generate,interfaces.py varlink)
+build/schema/openapi.json: rest/openapi.json $(INTERFACES) | libraries
+	$(call generate,interfaces.py openapi)
+build/schema/fields.js: $(INTERFACES) | libraries
+	$(call generate,interfaces.py page)
 man: build/man/holdfast.conf.5 ## generate holdfast.conf(5) with its keys, into build/man
 build/man/holdfast.conf.5: docs/man/holdfast.conf.5 $(GENERATORS) $(wildcard include/*.h include/schema/*.h $(CONFIG:%=%/*.[ch])) | libraries
-	$(call say,GEN,$@)mkdir -p $(@D); python3 -B packaging/schema/key_manual.py $< $(CC) $(ALL_CPPFLAGS) >$@.$$$$ && mv $@.$$$$ $@
+	$(call generate,key_manual.py $< $(CC) $(ALL_CPPFLAGS))
 
 # ---- programs ----
 PROGRAMS := $(addprefix $(B)/bin/,holdfastd holdfast \

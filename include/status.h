@@ -3,8 +3,7 @@
 #define HF_STATUS_H
 
 /*
- * The schema of the daemon's status (lib/varlink/io.holdfast.Agent.varlink), and helpers to encode
- * and read it.
+ * The schema of the daemon's status, and helpers to encode and read it.
  */
 
 #include "lib/util/cleanup.h"
@@ -32,7 +31,7 @@ enum status_type {
 };
 #define STATUS_NONE UINT64_MAX
 
-/* Describes one field; see include/status_fields.h. A NULL name ends the table of an object. */
+/* Describes one field; see include/schema/status.h. A NULL name ends the table of an object. */
 struct status_field {
 	const char *name;
 	enum status_type type;
@@ -40,8 +39,8 @@ struct status_field {
 	 * Offset in the object's struct, or STATUS_ALSO for a further metric of an earlier field.
 	 */
 	size_t offset;
-	const char *label, *column, *none, *metric, *help, *words;
-	bool detail, rare;
+	const char *label, *column, *none, *metric, *help, *words, *shape;
+	bool detail, rare, nullable;
 	unsigned int rest;
 };
 #define STATUS_ALSO SIZE_MAX
@@ -68,7 +67,7 @@ struct status_field {
 #define ALSO(object, name, ...)
 #define END };
 /* clang-format on */
-#include "include/status_fields.h"
+#include "include/schema/status.h"
 #undef OBJECT
 #undef FIELD
 #undef ALSO

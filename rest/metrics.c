@@ -3,7 +3,7 @@
  * Formats the cluster status as Prometheus metrics.
  *
  * All objects of one kind, such as all nodes or all links, are first collected as rows with their
- * labels. Each field that has a metric in include/status_fields.h is then written for all rows,
+ * labels. Each field that has a metric in include/schema/status.h is then written for all rows,
  * which keeps the samples of a metric together as the format requires. Fields that an agent of
  * another version omits are skipped.
  */

@@ -21,7 +21,8 @@
 extern const char page_index_html[], page_page_css[], page_icon_svg[];
 extern const char page_main_js[], page_net_js[], page_dom_js[], page_view_js[], page_parts_js[],
 	page_failovers_js[], page_commands_js[], page_dialog_js[], page_events_js[],
-	page_support_js[], page_services_js[], page_operations_js[], page_availability_js[];
+	page_support_js[], page_services_js[], page_operations_js[], page_availability_js[],
+	page_fields_js[];
 
 #define SCRIPT "text/javascript; charset=utf-8"
 
@@ -44,6 +45,7 @@ static const struct page_file {
 	{"services.js", SCRIPT, page_services_js},
 	{"operations.js", SCRIPT, page_operations_js},
 	{"availability.js", SCRIPT, page_availability_js},
+	{"fields.js", SCRIPT, page_fields_js},
 	{NULL, NULL, NULL},
 };
 

@@ -2,7 +2,7 @@
 /*
  * `group list`, `resource list`, `monitor list` and `node list`. Each object gets one line that
  * starts with its name, to suit awk and shell completion. The columns are defined in
- * include/status_fields.h.
+ * include/schema/status.h.
  */
 #include "cli/call.h"
 #include "cli/render/render.h"

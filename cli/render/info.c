@@ -2,7 +2,7 @@
 /*
  * The configuration list: "[Server0 : name]", followed by "Label : value" lines with the ':' in
  * column 59. Scripts take node names from lines containing "Server", so no label may contain that
- * word. The fields and their labels are defined in include/status_fields.h.
+ * word. The fields and their labels are defined in include/schema/status.h.
  */
 #include "cli/render/render.h"
 #include "cli/text.h"

@@ -102,5 +102,8 @@ ENTRY(KEY("controls_placement", gate), .alias = "gate", AT(monitor_config, gate)
 	     "`failover_window`."))
 ENTRY(KEY("weight", weight), AT(monitor_config, weight), .min = 1, .max = UINT8_MAX,
       .help = "With controls_placement=prefer, what a failure costs the node; 1 unless set.")
+MEMBER(char service[NAME_SIZE])
+ENTRY(KEY("service", name), AT(monitor_config, service),
+      .help = "The service that owns the monitor.")
 END_TABLE
 /* clang-format on */

@@ -40,5 +40,12 @@ ENTRY(KEY("on_stop_failure", stop_final), AT(resource_config, stop_final), .live
 ENTRY(KEY("final_action_on_last_node", bool), AT(resource_config, final_alone), .live = true,
       .default_value = "false",
       .help = "Takes a final action even if it stops the last node that can run groups.")
+MEMBER(char service[NAME_SIZE])
+ENTRY(KEY("service", name), AT(resource_config, service), .live = true,
+      .help = "The service that owns the resource, and with which it is removed.")
+MEMBER(char service_id[NAME_SIZE])
+ENTRY(KEY("service_id", name), AT(resource_config, service_id), .live = true,
+      .help = "Marks the service's main unit, and tells it from an earlier namesake.",
+      MANUAL("`holdfast service add` chooses it."))
 END_TABLE
 /* clang-format on */

@@ -546,8 +546,8 @@ static json_t *describe_key(const struct config *config, struct settings_target 
 
 	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:o}", "key", name, "object",
 			 settings_get_name(target), "value", value, "default",
-			 key->default_value ?: "", "expects", describe_type(key), "help",
-			 key->help, "choices", list_choices(key->type));
+			 key->default_value ?: "", "expects", describe_type(key), "help", key->help,
+			 "choices", list_choices(key->type));
 }
 
 /* Adds a key unless an earlier one hides it. A hidden key of a monitor has CHECK_PREFIX. */

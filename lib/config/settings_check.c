@@ -242,12 +242,13 @@ static int set_check(struct settings_edit *edit, const char *value)
 	return r;
 }
 
-const struct settings_shortcut settings_check_key = {.name = "check",
-						     .expects = CHECK_FORMS,
-.help = "The health check: a URL, a protocol, tcp:PORT, a program or none.",
-						     .creates_objects = true,
-						     .set = set_check,
-						     .get = get_check};
+const struct settings_shortcut settings_check_key = {
+	.name = "check",
+	.expects = CHECK_FORMS,
+	.help = "The health check: a URL, a protocol, tcp:PORT, a program or none.",
+	.creates_objects = true,
+	.set = set_check,
+	.get = get_check};
 
 /* ---- trials ---- */
 

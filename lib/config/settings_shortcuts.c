@@ -79,8 +79,11 @@ static int set_ban(struct settings_edit *edit, const char *value)
 	return settings_list_write(edit, edit->object.target, "nodes", &nodes);
 }
 
-static const struct settings_shortcut ban = {
-	.name = "ban", .expects = "nodes that must not run it", .help = "Nodes that must not run the service.", .set = set_ban, .get = get_ban};
+static const struct settings_shortcut ban = {.name = "ban",
+					     .expects = "nodes that must not run it",
+					     .help = "Nodes that must not run the service.",
+					     .set = set_ban,
+					     .get = get_ban};
 
 /* ---- lists of other services ---- */
 

@@ -11,9 +11,10 @@
 	 .offset = offsetof(struct status_##object, member), ##__VA_ARGS__},
 #define ALSO(object, member, ...) {.name = #member, .offset = STATUS_ALSO, __VA_ARGS__},
 #define METRIC(text, meaning) .metric = text, .help = meaning
+#define DOC(text)
 #define END {.name = NULL}};
 /* clang-format on */
-#include "include/status_fields.h"
+#include "include/schema/status.h"
 
 /* ---- writing ---- */
 

@@ -2,6 +2,7 @@
 // The list of services, the page of one service with its settings, and the form that protects one.
 import {equivalent, openDialog} from './dialog.js';
 import {h, sentence, size, span, when} from './dom.js';
+import {SERVICE_FACTS} from './fields.js';
 import {redraw} from './main.js';
 import * as net from './net.js';
 import {propose, query, recentJobs, remedyButton, serviceLink, servicePath, transcript} from './operations.js';
@@ -160,13 +161,21 @@ function standbys({name, unit}, state) {
 		equivalent(reply?.command));
 }
 
+const FACT_FORMATS = {last_interruption: lastInterruption, last_drill: lastDrill};
+const KIND_FORMATS = {JSON: list, FLAG: flag => flag ? 'yes' : 'no', BYTES: size, MS: span, US: us => span(us / 1000), LEFT: us => span(us / 1000), WALL: us => when(us / 1000)};
+
+function formatFact(field, kind, value) {
+	if (field in FACT_FORMATS)
+		return FACT_FORMATS[field](value);
+	return value == null ? 'none' : (KIND_FORMATS[kind] ?? String)(value);
+}
+
 export function servicePage(state, hash) {
 	const name = decodeURIComponent(hash.slice('#service/'.length)), {data, error} = listServices(state);
 	const service = data?.services.find(s => s.name === name) ?? data?.services.find(s => s.group === name);
 	if (!service)
 		return h('p', {key: 'none'}, error || (data ? `There is no service ${name}.` : '\u2026'));
-	const facts = [['Status', service.condition], ['Node', service.node ?? 'none'], ['Addresses', list(service.addresses)], ['Units', list(service.units)], ['Check', list(service.checks)],
-		['Data', list(service.data)], ['Protection', service.protection], ['Last interruption', lastInterruption(service.last_interruption)], ['Last failover test', lastDrill(service.last_drill)]];
+	const facts = SERVICE_FACTS.map(([field, kind, label]) => [label, formatFact(field, kind, service[field])]);
 	return [h('section', {key: hash, class: 'service card', 'aria-label': 'Service'}, h('h2', null, conditionDot(service.condition), service.name), failure(error),
 		h('dl', null, facts.map(([term, text]) => [h('dt', {key: term}, term), h('dd', {key: `${term}:`}, text)])), actions(service, state)),
 	problems(service, state), storage(service, state), standbys(service, state), settings(state, service.name, `services/${encodeURIComponent(service.name)}`)];

@@ -40,7 +40,7 @@ def formats():
 def varlink_declarations():
     """Returns a dict that maps (keyword, name) to the declaration's field lists. A method has two
     lists, and each list is a dict from field names to types."""
-    text = re.sub('#.*', '', Path(TOP, 'lib/varlink/io.holdfast.Agent.varlink').read_text())
+    text = re.sub('#.*', '', Path(TOP, 'build/schema/io.holdfast.Agent.varlink').read_text())
     pattern = r'(?m)^(type|method|error) (\w+) ?\(([^()]*)\)(?: -> \(([^()]*)\))?\s*$'
     found = re.findall(pattern, text)
     assert len(found) == len(re.findall('(?m)^(type|method|error) ', text)), 'unknown syntax'
@@ -109,7 +109,7 @@ def metrics():
 
 @functools.cache
 def openapi():
-    return json.loads(Path(TOP, 'rest/openapi.json').read_text())
+    return json.loads(Path(TOP, 'build/schema/openapi.json').read_text())
 
 
 def resolve(node):

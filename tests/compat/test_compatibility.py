@@ -21,7 +21,7 @@ def test_varlink():
 
 def test_metrics():
     facts = set(interfaces.metrics())
-    declared = re.findall(r'METRIC\("(\w+)"', Path(TOP, 'include/status_fields.h').read_text())
+    declared = re.findall(r'METRIC\("(\w+)"', Path(TOP, 'include/schema/status.h').read_text())
     missing = {f'holdfast_{name}' for name in declared} - set(map(snapshot.subject, facts))
     assert declared and not missing, 'the generated status must produce every metric'
     snapshot.compare('metrics', facts)

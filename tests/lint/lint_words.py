@@ -57,7 +57,7 @@ RETIRED_IN_INTERFACES = {
 # The files that define or record those names. The REST paths keep the names of CLUSTERPRO, and the
 # configuration accepts the former names of keys.
 INTERFACES = (
-    r'.*\.varlink|include/status_fields\.h|'
+    r'.*\.varlink|include/schema/status\.h|'
     r'tests/golden/compat/(command-output|commands|events|metrics)\.txt'
 )
 # These words are rejected only in messages.

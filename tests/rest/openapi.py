@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Validates rest/openapi.json as an OpenAPI 3.1 document, and replies against that document.
+"""Validates the generated openapi.json as an OpenAPI 3.1 document, and replies against that document.
 
 faults() checks the document, and check_reply() checks a reply.
 """
@@ -32,7 +32,7 @@ class SpecViolation(AssertionError):
 def document():
     # Read the document as ASCII, because the C code and the shell scripts that use it assume that
     # encoding.
-    with open(f'{TOP}/rest/openapi.json', encoding='ascii') as f:
+    with open(f'{TOP}/build/schema/openapi.json', encoding='ascii') as f:
         return json.load(f)
 
 

@@ -88,7 +88,7 @@ static size_t check_varlink_type(const char *type, const struct status_field *fi
 			continue;
 		}
 		if (!field)
-			fail_msg("%s.%s is not in include/status_fields.h", type, name);
+			fail_msg("%s.%s is not in include/schema/status.h", type, name);
 		want = expected_type(field);
 		if (want && strcmp(kind + (kind[0] == '?'), want) != 0)
 			fail_msg("%s.%s: %s there, %s in the table", type, name, kind, want);

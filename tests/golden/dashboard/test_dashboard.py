@@ -75,7 +75,7 @@ def overlap(a, b):
 
 
 def find_dashboard_errors(board, questions):
-    source = read('include/status_fields.h') + read('rest/metrics.c')
+    source = read('include/schema/status.h') + read('rest/metrics.c')
     metrics = set(re.findall(r'(?:METRIC|VALUE)\(\s*"(\w+)"', source))
     words = {w for row in re.findall(r'\.words = "([^"]*)"', source) for w in row.split('|')}
     for expr in questions:
