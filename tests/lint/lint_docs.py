@@ -135,9 +135,9 @@ def format_rule_index(paths):
     for number, title, path in rule_definitions(paths):
         if number[0] != letter:
             letter = number[0]
-            text += f'\n## {letter}\n\n| Rule | Title | Document |\n| --- | --- | --- |\n'
+            text += f'\n## {letter}\n\n| Rule | Title |\n| --- | --- |\n'
         link = os.path.relpath(path, os.path.dirname(RULE_INDEX))
-        text += f'| {number} | {title} | [{os.path.basename(path)}]({link}) |\n'
+        text += f'| [{number}]({link}) | {title} |\n'
     return text
 
 

@@ -397,7 +397,7 @@ def test_rule_index_follows_documents(repository):
     repository.lint('rules', '--write-index')
     repository.lint('rules')
     index = (repository.path / 'docs/design/rules.md').read_text()
-    assert '| L2 | Two lines | [a.md](a.md) |\n| L10 | Last |' in index
+    assert '| [L2](a.md) | Two lines |\n| [L10](a.md) | Last |' in index
     repository.write('docs/b.md', '**L2 Again.** Text\n\n- L3 Text\n')
     output = repository.lint('rules', fails=True)
     assert all(text in output for text in ('L2 is also defined', 'L3 has no title', 'out of date'))
