@@ -1,5 +1,17 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""The faults and oracles of `soak-volume` for the README's cluster. Times are seconds."""
+"""The faults and oracles of `soak-volume` for the README's cluster. Times are seconds.
+
+An oracle is violated when:
+- needless-restart: MariaDB restarts or moves, unless the group was moved, its owner lost power or
+  was silent for longer than service add promises, or the heartbeats were lost for nearly
+  park_timeout
+- disconnected: an open connection breaks although MariaDB continues
+- lost-commit: an acknowledged InnoDB row is missing
+- lost-unsynced: an acknowledged MyISAM row is missing, unless the owner has failed and was replaced
+- two-owners: a node answers after its successor, or the group moves twice
+- no-lease: MariaDB answers although no node can have a lease
+- slow: the outage exceeds the fault by 10 s, or by 90 s if MariaDB restarts
+"""
 import collections
 import dataclasses
 import json

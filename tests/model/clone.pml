@@ -6,6 +6,23 @@
  * replicating without an error.
  *
  * The core's record is a single durable variable here, because volume.pml checks its replication.
+ *
+ * The model covers the in-sync set, the attributes and the position record (G71 to G76, G83 to
+ * G87), with two replicas and a witness. Replicas stop silently and go back in time, nodes reboot
+ * or miss a write, and state directories become full at any time.
+ *
+ * - Checked: a promoted replica has every write of the last published record, which after a planned
+ *   demotion is every write; it knows every attribute on which the agent has relied; no replica
+ *   that is present is ahead of it.
+ * - Bounds: 2 writes, 2 versions of the attributes, and 2 restarts or power failures.
+ * - Not modelled: the replication of the core's record (volume.pml), concurrent writers of
+ *   attributes, scores, unknown positions and liveness. tests/sim/ocf/ covers the last three.
+ *
+ * Each of these mutants shows that:
+ * - o_memory: A replica that has an agent's write only in memory must leave the in-sync set.
+ * - o_required: A replica may join the set only with the attributes of the last such write.
+ * - o_join: Their sequence number must be published when it joins.
+ * - o_volatile: A number may be published only if its attributes are on some disk.
  */
 #ifndef WRITES
 #define WRITES 2

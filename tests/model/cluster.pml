@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Spin model of views, grants, leases and takeover for one group. Rule numbers refer to
- * docs/design/protocol.md. README.md describes the scope and the bounds of the model.
+ * docs/design/protocol.md.
  *
  * There is one process. Each of its steps is one step of a node's core, or one tick of time. A
  * frozen, partitioned or crashed node simply takes no steps. "j hears i" models the receipt of a
@@ -11,6 +11,34 @@
  * any time.
  *
  * -DMUTANT_X breaks one rule; test_model.py expects spin to find two owners then.
+ *
+ * The model has one group, and three nodes with or without witnesses, two nodes with an exclusive
+ * arbiter, or two nodes alone. It covers views (V2, V4 to V6), leases (L1 to L8), Q1, the group's
+ * record (G1 to G4, N2, N3), and the restart of a daemon whose floating IP keeps answering (P2, L5,
+ * S1).
+ *
+ * Time is discrete, and a lease lasts two ticks. Nodes receive and act at any time or never, which
+ * covers loss, partitions and freezes. Failure detection is arbitrary, because safety does not
+ * depend on it.
+ *
+ * - Checked: two nodes never serve the group at once (I1), and promises grow (I4). When the faults
+ *   stop, exactly one node of a quorum serves after five ticks, and an owner with an unbroken lease
+ *   keeps the group (I2 and I3, in calm.pml).
+ * - Bounds: 2 to 4 epochs, up to 2 restarts, 1 to 4 record changes in a view, and one delayed
+ *   heartbeat. With 3 epochs, that heartbeat goes only from node 0 to node 2, unless FULL is set.
+ * - Not modelled: clock drift, margins, longer leases (P4), more than three nodes, unequal votes,
+ *   Q2, Q3, commands, quarantine, resources, several groups, the convergence of V1 and V2, and the
+ *   later re-examination of an abandoned view (L8). The simulator covers these. Two machines with
+ *   one node name (P11) are covered only by state_loss.story and test_backup.py.
+ *
+ * Each of these mutants shows that:
+ * - l8_off: A node that missed its exclusion must not get grants from a later view for its old
+ *   lease (L8).
+ * - l7_begin: Only stamps that were sent since a lease began may extend it (L7).
+ * - no_ack: An OFFLINE report counts only together with the record that unassigns the group (G3).
+ * - g4_left: Only ONLINE counts as running, and not a group that is stopping or orphaned (G4).
+ * - v7_keeps: A withdrawal counts only if the proposer can no longer install the view (V7, L8).
+ * - leftover: No lease may begin while a resource of the previous one may still answer (L8).
  */
 #ifndef HOSTS
 #define HOSTS ALL /* nodes that may run the group; the others are witnesses */

@@ -8,6 +8,15 @@
  * node may be unable to store the record, so an election may use the last safely stored record or
  * any later one. A deposed primary keeps running, and serves the standbys that follow it. A primary
  * may also restart in place, without an election (docs/design/postgres-admin.md, U56).
+ *
+ * The model follows one commit through failovers and changes of the record, with two or three
+ * replicas (U21 to U23, U25, U28 to U30). Standbys stop silently, a report may never be stored, and
+ * one replica may lose the commit in a restart. The primary may restart in place (U56); the model
+ * assumes that a clean shutdown loses no WAL.
+ *
+ * - Checked: a promoted replica has the acknowledged commit, unless the cluster did not remember
+ *   its position yet and all intact copies are absent; a deposed primary acknowledges nothing new.
+ * - Not modelled: timeline numbers, late heartbeats and strict mode. The simulator has those.
  */
 
 #ifndef N

@@ -7,6 +7,12 @@
  * Only the order of claim numbers is modelled. A new claim is higher than all claims that its side
  * has read. If the other side has written its slot after that read, either claim may be the higher
  * one.
+ *
+ * The model covers B5 to B9. Two sides have a slot each, every read and write can take any time,
+ * and a daemon can die while its lock remains valid.
+ *
+ * - Checked: both sides never hold the lock at once.
+ * - Not modelled: torn blocks, more than two sides, clock drift, and liveness.
  */
 #ifndef L
 #define L 2

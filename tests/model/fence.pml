@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Spin model of an even split between two nodes (docs/design/fencing.md, X3, X4, X7 to X9, L9, X11, X16),
- * with takeover = "fence", one group and one record that commands change. README.md describes the
- * scope and the bounds of the model.
+ * with takeover = "fence", one group and one record that commands change.
  *
  * There is one process. Each of its steps is a step of a node's core, a fence device or an
  * administrator, or a fault. "j hears i" means that j reads the newest state of i, at any time or
@@ -13,6 +12,30 @@
  * its node is off, with or without a lease. Safety therefore does not rest on leases here.
  *
  * -DMUTANT_X breaks one rule; test_model.py expects spin to find a violation then.
+ *
+ * The model has two nodes with takeover = "fence", one group and one record of commands. It covers
+ * X3, X4, X7 to X9, X11, Q2, Q3, G1 to G4, N2 to N4, V4 to V6 and S3. Nodes restart, lose power and
+ * boot at any time, and both may fence at once. A fence action can take effect late or never, and
+ * can report a failure although it has worked. Leases never end, so I1 does not depend on them
+ * here.
+ *
+ * - Checked: I1; there are never two views of one node each; an accepted command is not forgotten
+ *   unless an administrator's confirmation gives it up (I5); records with the same version are
+ *   equal (I4); a node never fences a peer that has discounted its vote (X4).
+ * - Bounds: 2 incarnations of each node (3 of one in f_lives), 3 or 4 epochs besides the jumps of
+ *   X11, and 2 commands. f_cold starts with both nodes down. f_lying adds a device that always
+ *   reads off (X16, X20).
+ * - Not modelled: time (X10, retries and levels), late heartbeats (D2), writes that are not yet
+ *   durable (N4), and more than two nodes (X5, X6a). The simulator covers these. X29 only delays or
+ *   drops a confirmation, which the model allows at any time.
+ *
+ * Each of these mutants shows that:
+ * - f_with_head: A node that has just joined may continue alone only after it has received the
+ *   records.
+ * - f_jump_same, f_jump_clockless: If administrators confirm both halves in turn, only a clock can
+ *   order the results.
+ * - f_first_life: Fencing a node whose incarnation is unknown must not count against its first
+ *   incarnation.
  */
 /*
  * Number of incarnations of each node. Both start in their first incarnation, in view 1 of both

@@ -2,8 +2,7 @@
 /*
  * Spin model of the BPF datapath (docs/design/kernel.md, K1 to K10) on top of views and leases
  * (docs/design/protocol.md). Nodes 0 and 1 are granters, and A is the holder of the lease under test. Each
- * node consists of a daemon and a kernel that keeps running without it. README.md describes the
- * scope and the bounds of the model.
+ * node consists of a daemon and a kernel that keeps running without it.
  *
  * There is one process. Each of its steps is a step of one daemon or one kernel, or one tick of
  * time. The actions that follow a decision of the core (stores into the map, revoking a delegation)
@@ -16,6 +15,28 @@
  * Groups are not modelled; A is assumed to serve whenever its kernel has a valid lease.
  *
  * -DMUTANT_X breaks one rule; test_model.py expects spin to find two owners then.
+ *
+ * The model has a lease holder and two granters, and covers K1 to K10. Each node consists of a
+ * daemon and a kernel that continues without it. Both can be interrupted between their accesses to
+ * the shared map.
+ *
+ * - Checked: once a view without the holder has a down confirmation (Q1, or Q6 in k_dark), no
+ *   earlier lease is valid in the holder's kernel (I1). When the faults stop, an unresponsive but
+ *   reachable holder keeps its lease, also with a frozen granter, and an abandoned one is replaced
+ *   after one lease (I2 and I3, in kernel_calm.pml).
+ * - Bounds: 3 epochs. Token grants and delegations are checked separately for all views. Their
+ *   combination, a restart and a late probe are checked only for two overlapping views.
+ * - Not modelled: groups, incarnations, the epoch test of K5, several grants in the map, late
+ *   heartbeats, a stale read of the map (K7), and K12.
+ *
+ * Each of these mutants shows that:
+ * - k_aba: The kernel must check L8 last, because a delegation can be revoked and renewed during a
+ *   probe (K9).
+ * - k_not_kept, k_same_lease: A refusal must outlive the lease that it ends (K5, Q6).
+ * - k_restart_lease: A new daemon must end the old lease (K10).
+ *
+ * Spin finds no violation without the generation of tokens, or without K4's condition that the
+ * lease is valid. Both are precautions, and have no mutant.
  */
 #ifndef L
 #define L 2 /* lease, in ticks */
@@ -198,7 +219,7 @@ inline forget_stamps()
 /* Starts a new lease generation, which invalidates all earlier tokens (K1). */
 inline next_generation()
 {
-/* Dropping old tokens is a precaution on which safety does not depend; see README.md. */
+/* Dropping old tokens is a precaution on which safety does not depend. */
 #ifndef MUTANT_GENERATION
 	token[0] = 0; token[1] = 0; token_epoch[0] = 0; token_epoch[1] = 0;
 	forget_late();
@@ -357,8 +378,7 @@ inline restart_holder()
 inline take_grant(left)
 {
 /*
- * This mutant lets a grant revive an expired lease. Forbidding that is only a precaution; see
- * README.md.
+ * This mutant lets a grant revive an expired lease. Forbidding that is only a precaution.
  */
 #ifdef MUTANT_LAPSE
 	k_lease = (k_begun && !k_refused && (left) > k_lease -> (left) : k_lease);

@@ -14,6 +14,34 @@
  * With PARK, node 0 may park its group (docs/design/parking.md, L43). It keeps writing, and
  * the other nodes may take the disk at any time until a view keeps it as the owner. The model also
  * checks that the group never resumes after another node has mounted the disk.
+ *
+ * The model covers E3, E6 to E8 and E13. It has three nodes whose writes can be queued
+ * indefinitely, paths that come and go, failing stops, hanging daemons, and a target that forgets
+ * its registrations.
+ *
+ * - Checked: the target never accepts a write that was issued before another node mounted the disk.
+ *   That holds with watchdogs (w_watchdog), and without them if the target forgets nothing
+ *   (w_reservation). w_unguarded shows that one of the two is needed.
+ * - Not modelled: leases and views, epochs of keys, several disks, and paused virtual machines.
+ *
+ * The defects of the mutants:
+ * - w_counts: A failed stop counts as complete.
+ * - w_release: Every stop releases the reservation.
+ * - w_lazy: A stop completes while writes are still queued.
+ *
+ * With PARK (w_parked), one node parks its group (L43), and the target forgets nothing.
+ *
+ * - Also checked: the group never resumes after another node has mounted the disk.
+ * - Not modelled: vouching, and the deadlines of readings and watchdogs. A successor is assigned
+ *   the group and preempts in one step. In reality, only vouching excludes a successor that has
+ *   been assigned the group and has not preempted yet.
+ *
+ * The defects of the mutants:
+ * - w_no_reading, w_old_reading: The group resumes without a reading that was sent in the installed
+ *   view.
+ * - w_parked_stopped: The successor releases the reservation while the former owner is parked (E8).
+ * - w_parks_volatile: A disk whose reservations do not persist is parked, although only the
+ *   watchdog protected it.
  */
 
 #define N    3

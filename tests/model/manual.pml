@@ -5,6 +5,20 @@
  * The vote moves in one step, which voters.pml justifies. The nodes lose power and contact at any
  * time. The administrator forces a quorum only while the other node is off, but that node may boot
  * at any later time, with or without contact.
+ *
+ * The model covers V18 to V20. Two nodes lose power and contact at any time, and an administrator
+ * forces a quorum while the other node is off.
+ *
+ * - Checked: the nodes never both serve (I1); a node that serves without the administrator's
+ *   consent has every acknowledged write.
+ * - Bounds: 7 versions of the record.
+ * - Not modelled: leases and the joint record, which voters.pml covers.
+ *
+ * The defects of the mutants:
+ * - m_any_node: A node without the vote continues alone.
+ * - m_remembers_view: A node continues alone after a boot.
+ * - m_absent_is_left: A node that has vanished counts as having left cleanly.
+ * - m_trusts_own_data: The last known voter needs no consent to a loss of data.
  */
 #ifndef WRITES
 #define WRITES 5 /* versions of the record */

@@ -2,9 +2,24 @@
 /*
  * Spin model of a change of the lease margin that covers watchdogs (docs/design/protocol.md, J11).
  * Nodes 0 and 1 grant leases to the owner, whose service ends only when its watchdog fires.
- * README.md describes the scope and the bounds of the model.
  *
  * -DMUTANT_X breaks one rule; test_model.py expects spin to find a violation then.
+ *
+ * The model covers J11. Two nodes grant leases to an owner, whose service ends only when its
+ * watchdog fires. The three nodes learn of the change and switch in any order. The owner hangs or
+ * is cut off at any time, and the other two restart at any time. SHORTER removes the last such
+ * service. FENCED removes the watchdog instead, so that the group then needs fencing (Q8).
+ *
+ * - Checked: no node takes over while the owner's service runs (I1).
+ * - Bounds: one change, a lease of 2 units of time, and margins of 1 and 5.
+ * - Not modelled: epochs, clock drift, tie-breakers, and the owner's return.
+ *
+ * Each of these mutants shows that:
+ * - j_lease_suffices: During the change, an absent node must be off.
+ * - j_early_end: The change must last until the owner has switched or is off.
+ * - j_old_grants: A node that switches must extend the wait for its earlier grants.
+ * - j_still_needed: The margin cannot shrink while a service needs the watchdog.
+ * - j_group_by_lease: An expired lease is not enough for a group that nothing stops with it.
  */
 #define OWNER 2
 #define LEASE 2

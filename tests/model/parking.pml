@@ -9,6 +9,26 @@
  *
  * cluster.pml shows that lease expiry is a valid down confirmation, so this model has no time. It
  * has what that model omits: records that pass from view to view, and are lost in a restart.
+ *
+ * The model covers L30 to L33 for one group on three nodes. Views and heartbeats are arbitrary, a
+ * deposed coordinator may still act, and a restart loses the newer records. Some nodes may have a
+ * configuration without parking, or run the previous release. Unlike in the code, a node vouches
+ * despite the views that it has coordinated, which only adds behaviours.
+ *
+ * - Checked: an instance never serves again after its group was assigned to another node, also if
+ *   the group has returned since.
+ * - Bounds: 4 epochs, one restart, and 3 versions of the record in a view; not all at once.
+ * - Not modelled: time, which cluster.pml covers, L34, stop requests, and a second group. The
+ *   mutant p_lease_first stands for a lease that begins for another group.
+ *
+ * The defects of the mutants:
+ * - p_ignores_exclusion, p_restart_vouches: A node vouches although it may have missed a record.
+ * - p_adopts_old_lease: An adoption hides a view that excluded the owner (L32).
+ * - p_stays_parked: The instance survives an assignment to another node and back.
+ * - p_owner_vouches: The owner's own word counts.
+ * - p_trusts_previous: The owner parks a group that the previous release has adopted without L32.
+ * - p_any_stop_continues: A lease begins during a stop that an assignment to another node has
+ *   caused.
  */
 #ifndef A
 #define A 0 /* Node 0 coordinates all its views, and node 2 none. */

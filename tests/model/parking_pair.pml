@@ -5,6 +5,20 @@
  *
  * The tie-breaker is a quorum disk, or with ARBITER a gateway. disk.pml shows that the disk lock is
  * exclusive, and two.pml that a node takes only an address that its peer does not serve.
+ *
+ * The model covers the evidence of L39 for two nodes with a quorum disk or an arbiter.
+ *
+ * - Checked: an instance never serves again after the peer has taken its group.
+ * - Bounds: 4 epochs with the disk and 5 with the arbiter, and one restart of the peer.
+ * - Not modelled: time, lost writes of the disk, an arbiter that lets both nodes serve, and the
+ *   peer's own instance.
+ *
+ * The defects of the mutants:
+ * - h_any_slot, h_same_epoch: The disk vouches although the peer may have had a newer view, or has
+ *   written the record itself.
+ * - h_restart_vouches, h_taker_vouches: The peer vouches after a restart, or after it has taken the
+ *   group.
+ * - h_no_word, h_arbiter_vouches: The instance resumes without the peer's word.
  */
 #ifndef A
 #define A 0 /* Node 0 coordinates the views of both nodes. */

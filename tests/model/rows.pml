@@ -7,6 +7,13 @@
  *
  * View formation is covered by fence.pml and cluster.pml. Here a view needs a majority, or half of
  * the votes if the other nodes are off and have shared a view with the proposer.
+ *
+ * The model covers U4a and U11a: a record that is rewritten in each view, and one entry on which a
+ * node acts. Nodes restart and lose their volatile state, and one loses all state.
+ *
+ * - Checked: a coordinator that regards the record as current has every entry that was acted on.
+ * - Bounds: two nodes. The search with three or four (-DN=3) has never been run to its end.
+ * - Not modelled: confirmations by an administrator, and the quorum disk.
  */
 #ifndef N
 #define N 3

@@ -14,6 +14,17 @@
  *
  * With PLEDGE, a site may also stay active on a peer-site lease (Z12). The granting site's state is
  * a single counter that outlives its daemons, and the third node is omitted.
+ *
+ * The model covers Z1 to Z6, and Z12 in s_pledge. Requests to etcd and their replies arrive at any
+ * time or never, site leases expire, sites lose their state, and a member may learn its site's role
+ * late.
+ *
+ * - Checked: both sites never serve at once.
+ * - Not modelled: a record that is restored from a backup, and stops that take too long.
+ *
+ * Each of these mutants shows that:
+ * - s_over: A node must not overwrite a newer switch than it knows, even with a valid site lease.
+ * - s_undo: Undoing a switch needs a new term, because the original request can still arrive.
  */
 #ifndef L
 #define L 1

@@ -2,9 +2,24 @@
 /*
  * Spin model of the life of a storage fencing confirmation (docs/design/fencing.md, X6, X14, X22,
  * X23). Nodes 0 and 1 fence the third node, the target, which survives and can undo the fencing in
- * any installed view that contains it. README.md describes the scope and the bounds of the model.
+ * any installed view that contains it.
  *
  * -DMUTANT_X breaks one rule; test_model.py expects spin to find a violation then.
+ *
+ * The model covers X6, X14, X22 and X23. Two nodes cut a third off from the storage. That node
+ * survives, and may restore its access in any installed view that contains it. Devices act and
+ * report at any time, and leases end at any time.
+ *
+ * - Checked: in the newest view, a confirmation counts only while the target is cut off.
+ * - Bounds: 5 epochs.
+ * - Not modelled: groups, restarts, late heartbeats, and an on that arrives after its view (the
+ *   limit in X23). L8 is assumed; cluster.pml verifies it.
+ *
+ * Each of these mutants shows that:
+ * - x_rejoin: A confirmation must end when its node rejoins (X22).
+ * - x_no_lease, x_old_lease: Only a lease that continues into a view proves that no view was
+ *   missed.
+ * - x_late_result, x_old_report: A result or a report from an earlier view must not count.
  */
 #ifndef EMAX
 #define EMAX 5

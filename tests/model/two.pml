@@ -7,6 +7,27 @@
  * LOSS adds lost and delayed packets at a standby, and a limit on broadcasts. MAINTENANCE adds clean
  * stops and reboots. QUEUE adds a queue that holds one heartbeat while a cable is out. ISOLATION
  * adds switch ports that reach only the gateway, which is the arbiter (A27).
+ *
+ * The model covers A2 to A8, A12 and A27, with one floating IP and faults of cables, the arbiter,
+ * heartbeats and daemons. LOSS adds lost and delayed packets at a standby and a limit on
+ * broadcasts, MAINTENANCE clean stops and reboots, QUEUE a heartbeat that arrives after a failover,
+ * and ISOLATION switch ports that reach only the gateway.
+ *
+ * - Checked: both nodes never answer at once; a node yields only to a peer that serves; without
+ *   faults, the address is served if a node can serve it.
+ * - Assumed: loss favours the control ping over the probe at most LUCK times. The real guarantee
+ *   under loss is a probability, which Spin cannot compute.
+ * - Not modelled: lost claims, a lossy owner, several groups, commands, views and records.
+ *
+ * Each of these mutants shows that:
+ * - t_control: If any reply of the arbiter counts, a standby that receives almost nothing takes
+ *   over.
+ * - t_a12: A reboot during maintenance needs rule A12.
+ * - t_a27: Without heartbeats through the gateway, both nodes answer behind isolated ports.
+ * - t_budget: One probe for each group exceeds the broadcast limit of a switch.
+ * - t_stale: A delayed heartbeat must not stop the new owner.
+ * - t_a6: A flapping cable can end the waits of both nodes in the same tick, whatever their ranks
+ *   (A6).
  */
 #ifndef L
 #define L 2

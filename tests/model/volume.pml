@@ -8,6 +8,49 @@
  *
  * PARK adds the parked owner (docs/design/parking.md, L38). No step depends on vouching, which
  * parking.pml checks, so the volume record alone must protect the data.
+ *
+ * The model covers U2 to U8: two replicas, their DRBD link, the cluster's record of the replicas in
+ * sync, and the owner's delayed reports. The previous owner's kernel continues indefinitely. All
+ * state directories may be lost while the volume is unused (U11b).
+ *
+ * - Checked: both replicas never acknowledge writes at once; a promoted replica has every
+ *   acknowledged write; the record always names a consistent replica that has them all; the
+ *   replicas never both begin a new data generation, which would be a split brain.
+ * - Not modelled: the durability and merging of records, a node that learns the record late,
+ *   failing disks, and confirmations by an administrator.
+ *
+ * Each of these mutants shows that:
+ * - v_thaw: When a rebooted replica connects, DRBD acknowledges the suspended writes of the owner
+ *   before it marks that replica as outdated. This was observed on real machines.
+ * - v_overwrite: Without U8, the only replica in sync can be overwritten if it was never promoted.
+ *
+ * With ROLLBACK (v_rollback), the disk of a node that is off may go back in time (U18b, U18c). The
+ * model assumes that the cluster remembers a newer stamp. The simulator has the stamps themselves,
+ * and the administrator's choice (U18d).
+ *
+ * With PARK (v_parked), the owner parks its group (L38). It may be paused, restarted, powered off
+ * or replaced meanwhile, with its link up or down. The nodes without a promoted replica may lose
+ * their records (U11a).
+ *
+ * - Also checked: a group resumes only with every acknowledged write; suspended writes are
+ *   discarded only for the reasons that the proposal lists; a possibly stale record cannot keep a
+ *   volume suspended forever.
+ * - Assumed: a daemon knows that its lease has ended, which is false if its clock stood still.
+ * - Not modelled: vouching, the page cache, and the separate steps of a discard (U7, U8a).
+ *
+ * A promoted replica may always connect in the model. Spin finds no violation, so the proposal's
+ * rule against such connections is a precaution, and has no mutant.
+ *
+ * The defects of the mutants:
+ * - v_resumes_replaced, v_resumes_stale: The group resumes although the record names another last
+ *   owner, or is possibly stale.
+ * - v_parked_proves, v_stopping_proves: A volume that is in use without a lease counts as proof
+ *   that its record is the newest (U11a).
+ * - v_parked_unused: A rebooted replica connects because it regards a parked volume as unused (U8).
+ * - v_discards_parked, v_discards_in_view, v_times_out: Writes are discarded that could still have
+ *   been resumed.
+ * - v_never_gives_up, v_never_times_out: The owner waits for a record that cannot be restored while
+ *   it has the volume.
  */
 
 #define BIT(x) (1 << (x))

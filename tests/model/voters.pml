@@ -5,6 +5,22 @@
  * A view forms in one step, which cluster.pml justifies, but its members may stay in it while other
  * views form. The coordinator changes the voters to any set of its members, or back to all nodes.
  * The voter record also stands for every other record, because they are stored together.
+ *
+ * The model covers V10 to V12, V14 and V15 for three nodes. A view forms in one step, and its
+ * members may keep it while other views form. Records spread and reach the disks at any time.
+ *
+ * - Checked: a lease includes a grant from a member of each view that takes over (I1); a new view
+ *   knows every record that was on all disks of an earlier one (I5).
+ * - Bounds: 3 epochs, 4 or 5 versions of the record, and one restart, one lost state directory or
+ *   the lease of one node; not all at once.
+ * - Not modelled: time, the choice of the voters (V13), Q5, and forced quorum. A step without a
+ *   recommit needs more epochs than fit into memory, so it has no mutant.
+ *
+ * The defects of the mutants:
+ * - n_no_joint, n_either: The voters change in one step, or a majority of either set is enough.
+ * - n_memory: A step follows a record that the members have not stored.
+ * - n_old_lease, n_unconfirmed: A member or an absent node keeps a lease from the old voters.
+ * - n_lost_votes: The vote of a node with lost state counts.
  */
 #ifndef EMAX
 #define EMAX 3

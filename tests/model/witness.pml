@@ -9,6 +9,30 @@
  *
  * A view forms in one step, as in rows.pml, and a deposed coordinator continues indefinitely. An
  * offer arrives at once or never. With LATE, one is recorded, and arrives any number of times.
+ *
+ * The model covers WT3, WT4 and WT6 to WT8 for two data nodes and an honest witness without the
+ * cluster key. A deposed coordinator keeps making offers, and one offer may be delayed and
+ * replayed. The witness crashes with a snapshot that is not on its disk, one of the three loses its
+ * state, or a data node misses a new object. With RESET, a node with lost state votes at once.
+ *
+ * - Checked: a recommitted record has every entry that was safely stored, so no command is
+ *   forgotten (I5) and no stale replica is promoted. With RESET, this is checked only for a record
+ *   that the coordinator regards as current (U11a).
+ * - Bounds: 3 epochs, 2 or 3 offers, and one crash, loss of state or configuration change; not all
+ *   at once.
+ * - Not modelled: leases, changes of the voters, stamps, seals, records that a data node has not
+ *   stored yet, and a hostile witness. The simulator covers these.
+ *
+ * The defects of the mutants:
+ * - y_any_base, y_any_number: The witness takes an offer whose writer has not merged its snapshot,
+ *   or an earlier offer of the same writer.
+ * - y_any_incarnation: A recorded offer gives a witness that has lost its state an old record with
+ *   a mark.
+ * - y_not_merged: The coordinator recommits without the witness's snapshot.
+ * - y_memory: A snapshot counts as stored while it is only in the witness's memory.
+ * - y_writers_mark: The mark says whether the writer has missed a record, and not the witness.
+ * - y_old_member: A deposed coordinator sets the mark for a later incarnation of the witness.
+ * - y_old_config: A node that has missed a configuration replaces the snapshot, and drops a record.
  */
 #ifndef EMAX
 #define EMAX 3

@@ -4,6 +4,76 @@
 What runs where is known from the services' ledger (tests/e2e/writer.c) and from the replies to a
 client. What should run follows from the administrator's own notes. Holdfast's status is only ever
 compared with those two.
+
+An oracle is violated when:
+- two-writers: a service writes after another instance of it has started; in the rig isolated, only
+  on the same node
+- two-owners: two nodes answer for the floating IP at the same time
+- stop-order: a service is told to stop while a service that depends on it runs, except in
+  maintenance mode
+- not-served: a group is not running completely on one node, although nothing prevents that
+- no-retry: a group is not back 60 s after its starts or stops have ceased to fail; the run sends no
+  command or query meanwhile
+- not-stopped, no-effect: a stop or a move has succeeded, but the services are not where it says
+- needless-restart: a service restarts or moves after a network outage well below park_timeout, a
+  pause below failover_delay, a new mount, or the upgrade of a package that does not stop it; or it
+  starts during its own upgrade
+- interrupted: a service stops because of a hot restart, a key rotation, a restart of a system
+  service, the departure or return of another node while its own is the last one, a restart of
+  holdfast in maintenance mode or the retry of a start that the service does not depend on
+- status: a node reports a group where it does not run, "healthy" while a group or a node is out, or
+  "down" while all groups are served
+- no-member, stuck: a working node does not rejoin, or does not finish a reboot or a shutdown
+- false-healthy: 75 s after a silent breakage, a node still says "healthy", but a killed daemon on
+  the standby or a power cut of the owner is not survived
+- false-quorum: nodes that lack the last voter, or boot alone, have a quorum or do not report the
+  absent voters
+- refused: service add or service remove fails in a healthy cluster, a change of a key cannot be
+  undone, a second node may not leave, or a quorum cannot be forced
+- all-or-nothing: after a change, the nodes differ in their configurations or files, or these
+  contradict the command's result
+- unreported-rule: a group runs against a ban, an exclusion or a colocation that holdfast set has
+  added, and a status does not say so (admin_rules.py)
+- not-healthy: the status is not healthy after the last step
+- explain: after the run or 50 steps, a move of the floating IP, unless a command had stopped it, is
+  not listed, is listed as planned although a fault caused it, or is unplanned and has times that
+  differ from the client's by more than 0.5 s and are not marked as unknown; the outage of an
+  unreachable node may begin another second earlier, and that of monitor fail at any earlier time;
+  if a start fails after a crash, two placements may each report a part of the outage
+- downtime: after the run or 50 steps, availability differs by more than 1 s for each interruption
+  from the time in which a service did not write or the client got no reply, beyond the uncertainty
+  that the report itself states; the summary counts both cases. A group without a client is not
+  compared while it is parked or cut off, and one with a timer not at all
+- alert: after the run or 50 steps, an unplanned placement of any group has no message from
+  holdfast-notify, or a planned one has a message; any message during stay-idle
+- disagreement: for 15 s after a step, status, simulate and may reboot contradict each other about
+  any node
+- misprediction: after a predicted failure, a group does not run where simulate said, or runs within
+  8 s although it was predicted to stop
+- silent-loss: 20 s after a loss of redundancy, or after its grace period if it was planned,
+  holdfast-notify has no open incident for it, or no Prometheus rule fires
+- stale-alert: an incident stays open or a rule keeps firing for 40 s in a healthy cluster
+- crash: the kernel or the journal shows that a Holdfast program has crashed, unless systemd has
+  aborted a daemon that the run kept suspended
+- error: the test itself failed, or a new cluster did not become healthy
+
+The first three oracles apply at all times. The others must be satisfied within 30 s, so they do not
+detect a slow failover, or a status that is wrong only briefly.
+
+The commands agree if each group's failover node is the result of simulate --down, no node says
+"healthy" while a crash would stop a group, and may reboot refuses if simulate --leave stops a
+group. It may refuse for other reasons only during an outage, maintenance or monitor fail. All
+working nodes are asked for their status, and they take turns with the other commands. The
+comparison is skipped while a fenced pair is partitioned.
+
+If a group would move to a node on which it has a warning, Holdfast cannot know whether the start
+will succeed. may reboot must then refuse too, and the group's prediction is not verified.
+
+Redundancy is lost if a step leaves a node out of service, or leaves standby or maintenance mode on,
+and during a silent breakage or an obstacle to a failover. A fault that is repaired within its step
+need not raise an alert. The grace period is 30 s. A Prometheus server scrapes holdfast-rest on
+every node, and evaluates the shipped rules with for clauses that are 120 times shorter. The alert
+program of holdfast-notify writes to a file instead of sending mail.
 """
 import collections
 import dataclasses

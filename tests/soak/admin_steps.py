@@ -3,6 +3,39 @@
 
 A step is an action with parameters, written as `reboot group=web on=owner`. It names nodes by their
 role for a group, so that it keeps its meaning when earlier steps are removed from a sequence.
+
+Actions by kind:
+- commands: groups, resources, monitors, timeouts, standby, maintenance mode, stops and reboots of
+  nodes and of the cluster, fencing, config apply, config edit, drills, key rotation, node replace,
+  service add and service remove
+- interruptions: SIGINT, SIGHUP or SIGKILL for a command, or a power cut or a killed daemon on its
+  node, after 20 to 300 ms
+- by hand: stopping and starting services in maintenance mode; editing holdfast.conf without
+  applying it; reboot, power-off, hot restart; restarting holdfast, dbus, journald or systemd
+- silent breakage: on a standby: a masked unit; a missing account, program, script, key,
+  configuration or fence secret; another host name; a read-only state directory; a blocked arbiter
+  (admin_health.py)
+- failing actions: a start fails for 0.5 to 12 s on all nodes, on the owner or on the only survivor;
+  a stop fails for as long during a move or restart; each with the group on the coordinator or
+  elsewhere (admin_failures.py)
+- predicted failures: a crash, power cut or reboot of any node, also while another is stopped; the
+  same for the owner while a standby cannot probe, has failed its last start, or lacks a unit, an
+  account, a link, the arbiter or its fence secret, or with manual failover (admin_predictions.py)
+- neglect: a shutdown, standby or maintenance mode outlasts its grace period; a node crashes after a
+  planned reboot (admin_redundancy.py)
+- the last node: a second node leaves cleanly; the last node restarts or loses power; the others
+  return in any order, without contact to it, or without their state; blackouts; cluster
+  force-quorum (admin_voters.py)
+- disturbances: in the rig parking: a network outage of all nodes, or a paused node, for about as
+  long as each timer (admin_disturbances.py)
+- faults: power cut, kernel crash, pulled cables, lost heartbeats; a hung node, daemon or service; a
+  killed daemon, helper or service
+
+admin_changes.py changes one configuration key, removes and adds the witness of the rig trio, or
+replaces it under a new name, and then undoes the change. Meanwhile a node loses its power or its
+daemon, except during an installation in a stopped cluster. admin_keys.py has a new value, or a
+reason for its absence, for every key. Some values are invalid on their own, and test only the
+refusal.
 """
 import random
 import re

@@ -3,6 +3,19 @@
 
 The status that Holdfast reports is checked, but is never used as evidence. Times are microseconds
 of CLOCK_MONOTONIC, as in lib.Watch.
+
+An oracle is violated when:
+- two-owners: two nodes answer the observer at the same time
+- two-services: the service starts while another instance holds its lock
+- healthy-unanswered: a node says "healthy" although the client has had no answer for the detection
+  time plus one second
+- healthy-exposed: a node says "healthy" although one more failure would not be survived: after the
+  detection time plus one second for a lost node, port or gateway; after 3 s for a loss of 90 % or
+  more; after check_interval plus 3 s for a BMC
+- needless-outage: the faults touch only a standby node, and yet the owner changes or falls silent
+- no-recovery: the service is not back 30 s after the repair, or the status not healthy after 90 s
+- crash: a Holdfast program crashes, or holdfastd dies of a signal that the run did not send
+- error: the run itself failed, or a new cluster did not become healthy
 """
 import contextlib
 import dataclasses
