@@ -111,6 +111,12 @@ def read_search_terms():
     return {f'{page}.html#{anchor}': terms for page, anchor, terms in lines}
 
 
+def read_thesaurus():
+    """Returns pairs of the words that a query may have and the words that they also find."""
+    lines = re.findall(r'(?m)^\w.*', (DOCS / 'site/thesaurus.txt').read_text(encoding='utf-8'))
+    return [[line.partition('->')[0], line.rpartition('->')[2]] for line in lines]
+
+
 def install_search(search):
     """Replaces the search of MkDocs, which browsers block for pages opened from a file."""
     entries = json.loads((search / 'search_index.json').read_text(encoding='utf-8'))['docs']
@@ -127,5 +133,6 @@ def install_search(search):
         for entry in entries
         if '#' in entry['location'] and not UNSEARCHED.match(entry['location'])
     ]
-    (search / 'sections.js').write_text(f'var sections = {json.dumps(sections)};', encoding='ascii')
+    data = f'var sections = {json.dumps(sections)}, thesaurus = {json.dumps(read_thesaurus())};'
+    (search / 'sections.js').write_text(data, encoding='ascii')
     shutil.copy(DOCS / 'site/search.js', search / 'main.js')

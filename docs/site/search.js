@@ -14,14 +14,17 @@ const SYNONYMS = Object.entries({
 	rollback: /\broll(s|ed|ing)? back\b/g,
 	shutdown: /\b(shut(s|ting)? down|turn off the cluster)\b/g,
 	vip: /\b(floating|virtual) ips?( address(es)?)?\b/g,
+	service: /\b(app|application|(web|mail|file|name|dns) ?server)s?\b/g,
 	node: /\b(server|machine|host)s?\b/g,
-	service: /\b(app|application)s?\b/g,
 	configuration: /\bconfig\b/g,
 	postgresql: /\bpostgres\b/g,
 	remove: /\bdelet(e|es|ed|ing)\b/g,
 	upgrade: /\bupdat(e|es|ed|ing)\b/g,
 	enlarge: /\b(grow|bigger|larger|increase|extend)\b/g,
 	not: /\b(\w+n['’]t|cannot)\b/g,
+	permanently: /\bfor (good|ever)\b/g,
+	setup: /\bset(s|ting)? up\b/g,
+	takeover: /\b(takes?|took|taking|taken) over\b/g,
 	dead: /\b(died|dies)\b/g,
 });
 
@@ -30,35 +33,90 @@ function normalize(text) {
 		text.toLowerCase());
 }
 
+// lunr drops these words, but they tell questions apart.
+const KEPT_WORDS = /^(who|why|where|not|no|only|off|all|other|same|after|before|both|again|back|down|own|between|too)$/;
+// These words and numbers only frame a question.
+const FRAMING_WORDS = /^(want|need|possible|please|way|can|could|should|tell|know|sure|actually|really|just|\d|n\d|s)$/;
+
+function toStems(text) {
+	return normalize(text).split(/[^\w]+/)
+		.filter(word => word && !FRAMING_WORDS.test(word))
+		.filter(word => KEPT_WORDS.test(word) || lunr.stopWordFilter(new lunr.Token(word)))
+		.map(word => lunr.stemmer(new lunr.Token(word)).toString());
+}
+
+function countStems(text) {
+	const counts = new Map();
+
+	for (const stem of toStems(text))
+		counts.set(stem, (counts.get(stem) ?? 0) + 1);
+	return counts;
+}
+
+// A phrase is a part of a section's heading, or one of its further search terms.
 function buildIndex() {
-	lunr.tokenizer.separator = /\W+/;
-	lunr.Pipeline.registerFunction(dropFillers, 'dropFillers');
-	return lunr(function () {
-		this.pipeline.remove(lunr.stopWordFilter);
-		this.pipeline.before(lunr.stemmer, dropFillers);
-		this.b(0.3); // A long list of terms must not lower the rank of its section.
-		for (const [name, boost] of Object.entries({title: 4, terms: 4, page: 1, text: 1}))
-			this.field(name, {boost, extractor: section => normalize(section[name])});
-		// Guides rank above the manual pages.
-		sections.forEach((section, id) =>
-			this.add({...section, id}, {boost: /^(man\/|benchmarks)/.test(section.location) ? 1 : 3}));
+	const sectionsWith = new Map(), related = new Map();
+	const entries = sections.map(section => {
+		const phrases = [section.title, ...section.title.split(/[:(,]/), ...section.terms.split(',')]
+			.map(toStems).filter(stems => stems.length);
+		const entry = {section, phrases, heading: new Set(phrases.flat()),
+			page: new Set(toStems(section.page)), text: countStems(section.text)};
+
+		for (const stem of new Set([...entry.heading, ...entry.text.keys()]))
+			sectionsWith.set(stem, (sectionsWith.get(stem) ?? 0) + 1);
+		return entry;
 	});
+
+	for (const [words, meanings] of thesaurus)
+		for (const stem of toStems(words))
+			related.set(stem, [...related.get(stem) ?? [], ...toStems(meanings)]);
+	const rarity = stem => Math.log(1 + sections.length / (1 + (sectionsWith.get(stem) ?? 0)));
+	return {entries, related, rarity};
 }
 
-// Like lunr's list of stop words, but some of those tell questions apart.
-function dropFillers(token) {
-	return /^(who|why|where|not|only|off|all|other)$/.test(token) ? token : lunr.stopWordFilter(token);
+const WEIGHT = {related: 0.75, heading: 1, page: 0.25, text: 0.5, phrase: 1.2, reference: 0.5};
+
+// Returns the stems that can stand for a word of the query, with the value of each. A related word
+// is never worth more than the one that was typed.
+function expand({related, rarity}, stem) {
+	const others = (related.get(stem) ?? []).filter(other => other !== stem);
+
+	return [[stem, rarity(stem)],
+		...others.map(other => [other, WEIGHT.related * Math.min(rarity(other), rarity(stem))])];
 }
 
-function showResults(index, text, list) {
-	const matches = index.query(query => query.term(lunr.tokenizer(normalize(text))));
-	const terms = match => Object.keys(match.matchData.metadata);
-	const rank = match => match.score * terms(match).length;
+const best = (items, value) => Math.max(0, ...items.map(value));
+const sum = (items, value) => items.reduce((total, item) => total + value(item), 0);
+
+// Each word counts once, however many of its relatives a section has. A phrase adds to that as far
+// as the query contains all of it, so the words of unrelated phrases do not add up to a good match.
+function score(index, {section, phrases, heading, page, text}, words) {
+	const presence = stem => WEIGHT.heading * heading.has(stem) + WEIGHT.page * page.has(stem) +
+		WEIGHT.text * (1 - 1 / (1 + (text.get(stem) ?? 0) * 300 / (200 + text.size)));
+	const phraseScore = phrase => {
+		const found = sum(words, stems => best(stems, ([stem, value]) => value * phrase.includes(stem)));
+
+		return found * Math.min(1, found / sum(phrase, index.rarity));
+	};
+	const total = sum(words, stems => best(stems, ([stem, value]) => value * presence(stem))) +
+		WEIGHT.phrase * best(phrases, phraseScore);
+
+	return /^(man\/|benchmarks|glossary|problems)/.test(section.location) ? WEIGHT.reference * total : total;
+}
+
+function search(index, text) {
+	const words = [...new Set(toStems(text))].map(stem => expand(index, stem));
+
+	return index.entries.map(entry => ({...entry.section, score: score(index, entry, words)}))
+		.filter(match => match.score > 0).sort((a, b) => b.score - a.score).slice(0, 30);
+}
+
+function showResults(index, query, list) {
+	const matches = search(index, query), stems = toStems(query);
 
 	list.textContent = matches.length ? '' : 'No results found.';
-	for (const match of matches.sort((a, b) => rank(b) - rank(a)).slice(0, 30)) {
-		const {location, page, title, text} = sections[match.ref];
-		const position = text.toLowerCase().indexOf(terms(match)[0]);
+	for (const {location, page, title, text} of matches) {
+		const position = stems.map(stem => text.toLowerCase().indexOf(stem)).find(at => at >= 0);
 		const start = position > 100 ? text.indexOf(' ', position - 100) : 0;
 		const article = addElement(list, 'article');
 
