@@ -52,7 +52,7 @@ static const struct config_key keys[] = {
 	 .type = &colour,
 	 PRIV_AT(toy_config, colour),
 	 .required = true,
-	 .help = "its"},
+	 .help = "Its colour."},
 	{.name = "friends",
 	 .type = &friends,
 	 PRIV_AT(toy_config, friends),
@@ -214,7 +214,7 @@ TEST(invalid_config_is_rejected)
 	} cases[] = {
 		{"colour = \"green\";", "resource \"t\": colour = \"green\": toys are red or blue"},
 		{"colour = 5;", "resource \"t\": colour = 5: must be a colour in quotes"},
-		{"", "resource \"t\": key \"colour\" is missing (its)"},
+		{"", "resource \"t\": key \"colour\" is missing. Its colour."},
 		{"colour = \"red\"; size = 10;",
 		 "resource \"t\": size = 10: must be a number from 1 to 9"},
 		{"colour = \"red\"; friends = [ \"\" ];", "resource \"t\": friends = \"\": who?"},
