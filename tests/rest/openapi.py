@@ -1,6 +1,6 @@
 #!/usr/bin/python3
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Validates the generated openapi.json as an OpenAPI 3.1 document, and replies against that document.
+"""Validates the generated OpenAPI 3.1 document, and replies against that document.
 
 faults() checks the document, and check_reply() checks a reply.
 """
