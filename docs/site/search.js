@@ -26,6 +26,12 @@ const SYNONYMS = Object.entries({
 	setup: /\bset(s|ting)? up\b/g,
 	takeover: /\b(takes?|took|taking|taken) over\b/g,
 	dead: /\b(died|dies)\b/g,
+	enable: /\b(turn|switch)(s|ed|ing)? ((it|them|this|that) )?on\b/g,
+	disable: /\b(turn|switch)(s|ed|ing)? ((it|them|this|that) )?off\b/g,
+	sms: /\btext messages?\b/g,
+	ldap: /\b(active directory|single sign-on)\b/g,
+	full: /\b(9\d|100) ?(%|percent)/g,
+	together: /\b(side by side|next to each other)\b/g,
 });
 
 function normalize(text) {
@@ -37,6 +43,11 @@ function normalize(text) {
 const KEPT_WORDS = /^(who|why|where|not|no|only|off|all|other|same|after|before|both|again|back|down|own|between|too)$/;
 // These words and numbers only frame a question.
 const FRAMING_WORDS = /^(want|need|possible|please|way|can|could|should|tell|know|sure|actually|really|just|\d|n\d|s)$/;
+
+// These words are rare in a manual but common in speech, so they say little about the subject.
+const VAGUE_WORDS = 'go get got make let put do come came take give use turn thing something ' +
+	'everything anything somebody someone right first last one two second now today ' +
+	'tomorrow week suddenly still later keep really show look';
 
 function toStems(text) {
 	return normalize(text).split(/[^\w]+/)
@@ -70,11 +81,16 @@ function buildIndex() {
 	for (const [words, meanings] of thesaurus)
 		for (const stem of toStems(words))
 			related.set(stem, [...related.get(stem) ?? [], ...toStems(meanings)]);
+	for (const stem of toStems(VAGUE_WORDS))
+		sectionsWith.set(stem, Math.max(sectionsWith.get(stem) ?? 0, sections.length / 4));
 	const rarity = stem => Math.log(1 + sections.length / (1 + (sectionsWith.get(stem) ?? 0)));
 	return {entries, related, rarity};
 }
 
-const WEIGHT = {related: 0.75, heading: 1, page: 0.25, text: 0.5, phrase: 1.2, reference: 0.5};
+// In a long question, these usually stand for any service.
+const EXAMPLES = /\b(nginx|apache|tomcat|redis|postfix|samba|mysql|mariadb)\b/g;
+
+const WEIGHT = {related: 0.75, heading: 1, page: 0.25, text: 0.5, phrase: 1.2, example: 0.5, reference: 0.5};
 
 // Returns the stems that can stand for a word of the query, with the value of each. A related word
 // is never worth more than the one that was typed.
@@ -105,7 +121,10 @@ function score(index, {section, phrases, heading, page, text}, words) {
 }
 
 function search(index, text) {
-	const words = [...new Set(toStems(text))].map(stem => expand(index, stem));
+	const stems = [...new Set(toStems(text))];
+	const examples = stems.length > 2 ? toStems(text.toLowerCase().match(EXAMPLES)?.join(' ') ?? '') : [];
+	const words = stems.map(stem => expand(index, stem).map(([other, value]) =>
+		[other, examples.includes(other) ? WEIGHT.example * value : value]));
 
 	return index.entries.map(entry => ({...entry.section, score: score(index, entry, words)}))
 		.filter(match => match.score > 0).sort((a, b) => b.score - a.score).slice(0, 30);
