@@ -58,7 +58,8 @@ static const char *const head =
 	".Em info :\n"
 	"an intermediate step.\n"
 	".Pp\n"
-	"In the messages below, words in braces are placeholders for these values.\n"
+	"Each entry has the meaning, the message, and the arguments in brackets.\n"
+	"Words in braces are placeholders for these values.\n"
 	".Ql {text}\n"
 	"is replaced by a colon and the event text, if the event has a text.\n"
 	".Ql {named}\n"
@@ -123,7 +124,7 @@ static int find_meaning(const struct event_info *row, const char **ret)
 
 	(void)snprintf(mark, sizeof mark, "\n.It %u Sy ", row->id);
 	entry = strstr(page, mark);
-	end = entry ? strstr(entry, "\n.br\nMessage:\n") : NULL;
+	end = entry ? strstr(entry, "\n.Bd ") : NULL;
 	next = entry ? strstr(entry + 1, "\n.It ") : NULL;
 	if (next && (!end || next < end)) /* A new entry has no message yet. */
 		end = next;
@@ -138,10 +139,11 @@ static void print_event_entry(FILE *f, const struct event_info *row)
 
 	(void)fprintf(f, ".It %u Sy %s Pq %s\n", row->id, row->name,
 		      event_severity_to_string(row->severity));
-	(void)fprintf(f, "%.*s.br\nMessage:\n", n, meaning);
+	(void)fprintf(f, "%.*s.Bd -ragged -compact -offset 2n\n", n, meaning);
 	print_text(f, row->message);
+	(void)fputs(".Ed\n", f);
 	for (size_t i = 0; i < 4 && row->arg[i]; i++) {
-		(void)fprintf(f, ".br\nArgument %zu:\n", i);
+		(void)fprintf(f, "[%zu]\n", i);
 		print_text(f, row->arg[i]);
 	}
 }
