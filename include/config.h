@@ -90,9 +90,9 @@ struct group_config {
 enum kernel_support { KERNEL_SUPPORT_AUTO, KERNEL_SUPPORT_OFF };
 
 struct exclusion_config {
-	unsigned int line;
 #include "include/schema/as_members.h"
 #include "include/schema/exclusion.h"
+	unsigned int line;
 };
 
 enum monitor_type {
@@ -132,9 +132,9 @@ enum fence_cuts { FENCE_CUTS_POWER, FENCE_CUTS_STORAGE };
 
 /* A fence agent with its parameters (docs/design/fencing.md). Strings are allocated. */
 struct fence_device_config {
-	unsigned int line;
 #include "include/schema/as_members.h"
 #include "include/schema/fence_device.h"
+	unsigned int line;
 };
 
 /* One device of a fencing level, written as "device:plug". */
@@ -336,6 +336,8 @@ struct managed_config {
 enum machine_kind { MACHINE_DETECTED, MACHINE_PHYSICAL, MACHINE_VIRTUAL };
 
 struct node_config {
+#include "include/schema/as_members.h"
+#include "include/schema/node.h"
 	unsigned int line;
 	/* The witness has `witness_key` instead of the cluster key (docs/design/witness.md). */
 	bool keyless;
@@ -343,8 +345,6 @@ struct node_config {
 	struct sockaddr_storage link[LINKS_MAX];
 	uint8_t n_fence_levels;
 	struct fence_level_config fence[FENCE_LEVELS_MAX];
-#include "include/schema/as_members.h"
-#include "include/schema/node.h"
 };
 
 /* Values that the file does not set are zero until config_derive_timing() fills them in. */

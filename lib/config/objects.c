@@ -5,8 +5,18 @@
 
 #include "include/config.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <string.h>
+
+/* An object in a list also serves as its name. */
+#define BEGINS_WITH_NAME(type) static_assert(offsetof(struct type, name) == 0, #type)
+BEGINS_WITH_NAME(node_config);
+BEGINS_WITH_NAME(group_config);
+BEGINS_WITH_NAME(resource_config);
+BEGINS_WITH_NAME(monitor_config);
+BEGINS_WITH_NAME(exclusion_config);
+BEGINS_WITH_NAME(fence_device_config);
 
 static const struct {
 	const char *word;
