@@ -15,7 +15,7 @@ const SYNONYMS = Object.entries({
 	shutdown: /\b(shut(s|ting)? down|turn off the cluster)\b/g,
 	vip: /\b(floating|virtual) ips?( address(es)?)?\b/g,
 	service: /\b(app|application|(web|mail|file|name|dns) ?server)s?\b/g,
-	node: /\b(server|machine|host)s?\b/g,
+	node: /\b(server|machine|host|box|node)(e?s|\d+)?\b/g,
 	configuration: /\bconfig\b/g,
 	postgresql: /\bpostgres\b/g,
 	remove: /\bdelet(e|es|ed|ing)\b/g,
@@ -43,11 +43,6 @@ function normalize(text) {
 const KEPT_WORDS = /^(who|why|where|not|no|only|off|all|other|same|after|before|both|again|back|down|own|between|too)$/;
 // These words and numbers only frame a question.
 const FRAMING_WORDS = /^(want|need|possible|please|way|can|could|should|tell|know|sure|actually|really|just|\d|n\d|s)$/;
-
-// These words are rare in a manual but common in speech, so they say little about the subject.
-const VAGUE_WORDS = 'go get got make let put do come came take give use turn thing something ' +
-	'everything anything somebody someone right first last one two second now today ' +
-	'tomorrow week suddenly still later keep really show look';
 
 function toStems(text) {
 	return normalize(text).split(/[^\w]+/)
@@ -81,8 +76,6 @@ function buildIndex() {
 	for (const [words, meanings] of thesaurus)
 		for (const stem of toStems(words))
 			related.set(stem, [...related.get(stem) ?? [], ...toStems(meanings)]);
-	for (const stem of toStems(VAGUE_WORDS))
-		sectionsWith.set(stem, Math.max(sectionsWith.get(stem) ?? 0, sections.length / 4));
 	const rarity = stem => Math.log(1 + sections.length / (1 + (sectionsWith.get(stem) ?? 0)));
 	return {entries, related, rarity};
 }
