@@ -61,7 +61,10 @@ def test_names_checks_and_addresses(c):
     assert 'web ' in c.run('n1', 'holdfast simulate --move app@n2')
     for command in 'group move', 'resource restart', 'status', 'service restart', 'service remove':
         assert "Did you mean 'app'?" in c.run('n1', f'holdfast {command} apq', status=1)
-    assert c.run('n1', 'holdfast __complete set app failb').startswith('failback=')
+    keys = json.loads(c.run('n1', 'holdfast set app --json'))['keys']
+    (meaning,) = (key['help'] for key in keys if key['key'] == 'failback')
+    assert 'preferred node' in meaning and meaning in c.run('n1', 'holdfast set app')
+    assert c.run('n1', 'holdfast __complete set app failb').startswith(f'failback=\t{meaning}')
     assert c.run('n1', 'holdfast __complete set app failback = a').split() == ['auto']
     started = invocation(c, 'app')
     c.run('n2', 'holdfast service restart app')

@@ -50,6 +50,8 @@ QUESTIONS = {
     'How do I upgrade without downtime?': 'install.html#upgrade-holdfast',
     'How do I back up the configuration?': 'backup.html#create-a-backup',
     'Can I use only two servers?': 'two-nodes.html#two-nodes',
+    'We want a text message when node2 fails': 'monitoring.html#email',
+    'The file system is at 95 percent': 'volumes.html#when-a-file-system',
     "My service won't start on the other node": 'troubleshooting.html#a-group-does-not-start',
 }
 
