@@ -5,8 +5,10 @@ import re
 from lint_cache import snapshot
 
 REGISTER = 'tests/lint/timers.txt'
+# Operations wait on behalf of a command, and the observer only advises.
 SOURCES = (
-    r'(agent/(?!manager/report/)|disk/|fence/run/|lib/(resource|config)/|include/schema/).*\.[ch]'
+    r'(agent/(?!manager/report/|operations/|helpers/observer/)|'
+    r'disk/|fence/run/|lib/(resource|config)/|include/schema/).*\.[ch]'
 )
 TIMER = re.compile(
     r'#define (\w+_(?:US|MS|S|TICKS|SAMPLES|TO_FAIL))\s|'
