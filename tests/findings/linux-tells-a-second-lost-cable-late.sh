@@ -20,7 +20,7 @@
 set -eu
 tmp=$(mktemp -d)
 here=find$$-here there=find$$-there
-trap 'ip netns del $here 2>/dev/null; ip netns del $there 2>/dev/null; rm -rf "$tmp"' EXIT
+trap 'ip netns del $here 2>/dev/null || true; ip netns del $there 2>/dev/null || true; rm -rf "$tmp"' EXIT
 (cd "$tmp" && apt-get -qq -o APT::Sandbox::User=root download iproute2=6.1.0-3 >/dev/null)
 dpkg-deb -x "$tmp"/*.deb "$tmp/root"
 ip() { "$tmp/root/bin/ip" "$@"; }

@@ -23,7 +23,7 @@ mkdir -p "$tmp/deb" "$tmp/root" "$tmp/lib/ocf/resource.d/find"
 	xargs apt-get -qq -o APT::Sandbox::User=root download libqb100=2.0.6-2 libpils2=1.0.12-21+b2 libltdl7=2.4.7-7~deb12u1 >/dev/null)
 for deb in "$tmp"/deb/*.deb; do dpkg-deb -x "$deb" "$tmp/root"; done
 LD_LIBRARY_PATH=$(find "$tmp/root" -name 'lib*.so*' -printf '%h\n' | sort -u | paste -sd:)
-export LD_LIBRARY_PATH PCMK_schema_directory="$tmp/root/usr/share/pacemaker" CIB_file="$tmp/cib.xml"
+export LD_LIBRARY_PATH PCMK_schema_directory="$tmp/root/usr/share/pacemaker" CIB_file="$tmp/cib.xml" CIB_shadow_dir="$tmp"
 
 cat >"$tmp/lib/ocf/resource.d/find/slow" <<'END'
 #!/bin/sh
