@@ -11,9 +11,9 @@
 
 #include <inttypes.h>
 
-#define MANUAL	  "docs/man/holdfast-rest.conf.5"
-#define EXAMPLE	  "packaging/holdfast-rest.conf.example"
-#define TEN_NAMES "\"a\",\"b\",\"c\",\"d\",\"e\",\"f\",\"g\",\"h\",\"i\",\"j\""
+#define MANUAL_PAGE "docs/man/holdfast-rest.conf.5"
+#define EXAMPLE	    "packaging/holdfast-rest.conf.example"
+#define TEN_NAMES   "\"a\",\"b\",\"c\",\"d\",\"e\",\"f\",\"g\",\"h\",\"i\",\"j\""
 
 /* Returns `report` as the user sees it. */
 static char *format_report(const struct config_report *report, const char *name)
@@ -244,7 +244,7 @@ static const char *default_value(const struct config_key *key)
 
 TEST(manual_matches_key_table)
 {
-	char *page = load_man_page(MANUAL);
+	char *page = load_man_page(MANUAL_PAGE);
 	size_t n = 0;
 
 	for (const struct config_key *key = rest_config_keys.keys; key->name; key++, n++) {
