@@ -86,6 +86,7 @@ archive   = $(B)/lib/lib$(subst /,-,$(1:lib/%=%)).a
 CORE     := agent/core $(addprefix agent/core/,fence group membership placement quorum replica site witness) lib/events
 DAEMON   := agent/daemon $(addprefix agent/daemon/,api fence node peer resource site storage trace)
 MANAGER  := agent/manager agent/manager/report
+OPERATIONS := agent/operations agent/operations/settings
 DRIVERS  := $(addprefix agent/drivers/,bgp nfs ocf postgres postgres/admin)
 HELPERS  := $(addprefix agent/helpers/,admin channel etcd monitor site tcp worker)
 HB       := hb/loader hb/udp hb/wire
@@ -95,7 +96,7 @@ RESOURCE := lib/resource lib/resource/inspect
 CLI      := cli cli/commands cli/render cli/service lib/service lib/status
 TOOL     := cli/tool agent/operations/steps agent/helpers/observer cli/simulate cli/archive
 MODULES  := $(addprefix lib/,collect ipc net proc proxy site startup store util varlink x509) $(CONFIG) $(RESOURCE) \
-            $(CORE) $(DAEMON) $(MANAGER) $(DRIVERS) $(HELPERS) $(HB) $(DISK) disk/volume fence/agents fence/run \
+            $(CORE) $(DAEMON) $(MANAGER) $(OPERATIONS) $(DRIVERS) $(HELPERS) $(HB) $(DISK) disk/volume fence/agents fence/run \
             $(CLI) $(TOOL) cli/compat cli/setup rest witness
 sources   = $(filter-out $(if $(NO_MODBUS),%modbus.c),$(wildcard $(1)))
 module_src = $(filter-out $(1)/main.c $(1)/main_%.c,$(call sources,$(1)/*.c))
@@ -187,7 +188,7 @@ build/man/holdfast.conf.5: docs/man/holdfast.conf.5 $(GENERATORS) $(wildcard inc
 
 # ---- programs ----
 PROGRAMS := $(addprefix $(B)/bin/,holdfastd holdfast \
-              $(addprefix holdfast-,work https once manager ocf channel tcp site etcd tool import connections shutdown nfs postgres \
+              $(addprefix holdfast-,work https once manager operation ocf channel tcp site etcd tool import connections shutdown nfs postgres \
                 replication-redis replication-mariadb hook-mariadb hook-redis \
                 bgp setup compat rest clients disk volume drbd witness) \
               $(patsubst fence/agents/main_%.c,fence_holdfast_%,$(call sources,fence/agents/main_*.c)) \
@@ -210,6 +211,8 @@ $(B)/bin/holdfast-ocf: $(B)/obj/agent/drivers/ocf/main.o $(call lib,agent/driver
 	$(call own_link,$(call pkg,--libs libsystemd jansson))
 $(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) lib/service $(addprefix lib/,collect net proc store util varlink) $(CONFIG) $(RESOURCE) fence/run hb/wire $(CORE))
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle libbpf) $(EXPAT_LIBS) $(ZLIB_LIBS))
+$(B)/bin/holdfast-operation: $(B)/obj/agent/operations/main.o $(call lib,$(OPERATIONS) $(addprefix lib/,net proc util varlink) $(CONFIG) hb/wire $(CORE))
+	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle) $(EXPAT_LIBS))
 $(B)/bin/holdfast-import: cli/import/holdfast-import # loads its modules from its own directory
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@
 $(B)/bin/holdfast-setup: $(B)/obj/cli/setup/main.o $(call lib,cli/setup lib/x509 lib/proxy lib/varlink $(CONFIG) fence/run lib/proc lib/net $(HB) $(CORE) lib/util)

@@ -181,7 +181,7 @@ static const char *strip_interface_prefix(const char *error, const char *interfa
 	return strncmp(error, interface, strlen(interface)) == 0 ? error + strlen(interface) : "";
 }
 
-static enum cli_exit report_error_reply(struct cli *cli, const char *error, const json_t *p)
+enum cli_exit call_report_error_reply(struct cli *cli, const char *error, const json_t *p)
 {
 	const char *agent_error = strip_interface_prefix(error, VARLINK_INTERFACE),
 		   *other = strip_interface_prefix(error, "org.varlink.service.");
@@ -228,8 +228,8 @@ enum cli_exit call_report_error(struct cli *cli, const struct varlink_client *cl
 {
 	switch (-r) {
 	case EREMOTEIO:
-		return report_error_reply(cli, varlink_client_error(client),
-					  varlink_client_error_parameters(client));
+		return call_report_error_reply(cli, varlink_client_error(client),
+					       varlink_client_error_parameters(client));
 	case ETIMEDOUT:
 		return cli_report_error(cli, CLI_TIMEOUT, "Timeout",
 					"timed out waiting for holdfastd");

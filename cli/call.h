@@ -23,6 +23,8 @@ struct varlink_client *call_connect_agent(struct cli *cli);
  * code, and reports it through cli_report_error().
  */
 enum cli_exit call_report_error(struct cli *cli, const struct varlink_client *client, int r);
+/* Likewise for the Varlink error with this name and these parameters. */
+enum cli_exit call_report_error_reply(struct cli *cli, const char *error, const json_t *p);
 /*
  * Makes one call on a new connection. `method` omits the interface name. Takes ownership of
  * `parameters`; the caller owns the reply.

@@ -6,6 +6,7 @@
  */
 #include "cli/commands/change.h"
 #include "cli/commands/config.h"
+#include "cli/operation.h"
 #include "cli/tool.h"
 
 /* clang-format off */
@@ -16,6 +17,12 @@
 	{"no-wait", 0, NULL, "return as soon as the cluster has accepted the command"}, \
 	{"timeout", 0, "TIME", "stop waiting after TIME; the command is not canceled " \
 			       "(default 5m, or 1m with --no-wait)"}
+#define SET_OPTIONS \
+	{"dry-run", 0, NULL, "show the effect without changing anything"}, \
+	{"no-move", 0, NULL, "leave a group on a node that the new rules forbid"}, \
+	{"force", 0, NULL, \
+	 "keep the change even if a check fails or a service does not run with it"}, \
+	YES_OPTION
 #define FENCE_TIMEOUT_OPTION \
 	{"timeout", 0, "TIME", "stop waiting after TIME; the operation continues (default 5m)"}
 #define KEY_OPTION \
@@ -368,11 +375,19 @@ static const struct cli_option apply_options[] = {
 };
 
 static const struct cli_option set_options[] = {
-	{"dry-run", 0, NULL, "show the effect without changing anything"},
-	{"no-move", 0, NULL, "leave a group on a node that the new rules forbid"},
-	{"force", 0, NULL,
-	 "keep the change even if a check fails or a service does not run with it"},
-	YES_OPTION,
+	SET_OPTIONS,
+	{0},
+};
+
+static const struct cli_option device_options[] = {
+	{"password-file", 0, "FILE", "read the password from FILE, readable only by root"},
+	{"ask-password", 0, NULL, "ask for the password (default for a new device on a terminal)"},
+	SET_OPTIONS,
+	{0},
+};
+
+static const struct cli_option log_options[] = {
+	{"lines", 'n', "N", "show the last N versions (default 20)"},
 	{0},
 };
 
@@ -552,7 +567,7 @@ const struct cli_command cli_commands[] = {
 	 "Also says what Holdfast cannot know. With a group or service, lists its interruptions.",
 	 availability_options, cli_show_availability, NULL},
 	{"set", "OBJECT [KEY=VALUE...]", 1, CLI_ARGS_MAX, "change settings, or list them",
-	 "OBJECT is a service, group, resource, monitor, node or exclusion, or 'cluster'. Without "
+	 "OBJECT is a service, a section such as 'cluster', or any other name in the file. Without "
 	 "KEY=VALUE, lists its keys. The command shows the effect first, keeps the comments in the "
 	 "file, and changes all nodes or none. Examples for a service:\n"
 	 "address=10.0.0.101/24,10.0.0.102/24\n"
@@ -564,7 +579,7 @@ const struct cli_command cli_commands[] = {
 	 "apart=SERVICE",
 	 set_options, cli_set, NULL},
 	{"unset", "OBJECT KEY...", 2, CLI_ARGS_MAX, "return settings to their defaults",
-	 "This is the opposite of 'holdfast set'.", set_options, cli_unset, NULL},
+	 "This is the opposite of 'holdfast set'.", set_options, cli_set, NULL},
 	{"service list", "[SERVICE]", 0, 1, "list the services and how they are protected",
 	 "Every command that takes a group or a resource also accepts the name of a service.", NULL,
 	 cli_service_list, NULL},
@@ -609,6 +624,20 @@ const struct cli_command cli_commands[] = {
 	{"group clear-leak", "GROUP", 1, 1, "trust the isolation of a group again",
 	 "Correct the cause first. The group can then fail over without fencing again.",
 	 wait_options, cli_run_change_command, CHANGE("GroupClearLeak", "group", "group")},
+	{"group add", "NAME [KEY=VALUE...]", 1, CLI_ARGS_MAX, "add an empty group",
+	 "Fill it with 'resource add' or 'address add'. For a systemd unit, use 'service add'.",
+	 set_options, cli_run_operation, NULL},
+	{"group set", "GROUP [KEY=VALUE...]", 1, CLI_ARGS_MAX,
+	 "change the settings of a group, or list them", NULL, set_options, cli_set, NULL},
+	{"group remove", "GROUP", 1, 1,
+	 "stop a group and remove it with its resources and monitors", NULL, set_options,
+	 cli_run_operation, NULL},
+	{"address add", "SERVICE IP", 2, 2, "give a service or group a further floating IP",
+	 "Example: holdfast address add nginx 10.0.0.101/24", set_options, cli_run_operation, NULL},
+	{"address set", "IP [KEY=VALUE...]", 1, CLI_ARGS_MAX,
+	 "change the settings of a floating IP, or list them", NULL, set_options, cli_set, NULL},
+	{"address remove", "IP", 1, 1, "remove a floating IP", NULL, set_options, cli_run_operation,
+	 NULL},
 	{"resource list", "[RESOURCE]", 0, 1,
 	 "list the resources with their addresses, units and mount points", NULL, NULL,
 	 cli_list_objects, NULL},
@@ -619,6 +648,15 @@ const struct cli_command cli_commands[] = {
 	{"resource restart", "RESOURCE", 1, 1, "restart a resource and those that depend on it",
 	 "The restart continues if you interrupt the command or lose your connection.",
 	 restart_options, cli_restart, CHANGE("ResourceRestart", "resource", "resource")},
+	{"resource add", "SERVICE NAME KEY=VALUE...", 3, CLI_ARGS_MAX,
+	 "add a resource to a service or group",
+	 "holdfast.conf(5) has the types and their keys. Example:\n"
+	 "web cache type=exec start=/opt/cache/start stop=/opt/cache/stop",
+	 set_options, cli_run_operation, NULL},
+	{"resource set", "RESOURCE [KEY=VALUE...]", 1, CLI_ARGS_MAX,
+	 "change the settings of a resource, or list them", NULL, set_options, cli_set, NULL},
+	{"resource remove", "RESOURCE", 1, 1, "stop a resource and remove it", NULL, set_options,
+	 cli_run_operation, NULL},
 	{"monitor list", "[MONITOR]", 0, 1, "list the monitors (health checks)", NULL, NULL,
 	 cli_list_objects, NULL},
 	{"monitor suspend", "MONITOR", 1, 1, "pause a monitor", ACCEPTED, node_options,
@@ -631,6 +669,33 @@ const struct cli_command cli_commands[] = {
 	{"monitor unfail", "MONITOR", 1, 1, "clear a failure that was injected with 'monitor fail'",
 	 ACCEPTED, node_options, cli_run_change_command,
 	 CHANGE("MonitorUnfail", "monitor", "monitor")},
+	{"monitor add", "NAME KEY=VALUE...", 2, CLI_ARGS_MAX, "add a monitor",
+	 "The monitor must pass once before it is added. Without a target, it only alerts. "
+	 "holdfast.conf(5) has the types and their keys. Examples:\n"
+	 "space type=disk path=/var limit=90%\n"
+	 "router type=ping addresses=10.0.0.254 target=web",
+	 set_options, cli_run_operation, NULL},
+	{"monitor set", "MONITOR [KEY=VALUE...]", 1, CLI_ARGS_MAX,
+	 "change the settings of a monitor, or list them", NULL, set_options, cli_set, NULL},
+	{"monitor remove", "MONITOR", 1, 1, "remove a monitor", NULL, set_options,
+	 cli_run_operation, NULL},
+	{"notify add", "SERVICE PROGRAM...", 2, CLI_ARGS_MAX,
+	 "run a program whenever a service changes its state",
+	 "The program must exist on every node. Put -- before arguments that begin with a dash.",
+	 set_options, cli_run_operation, NULL},
+	{"notify set", "SERVICE PROGRAM...", 2, CLI_ARGS_MAX,
+	 "replace the notify program of a service", NULL, set_options, cli_run_operation, NULL},
+	{"notify remove", "SERVICE", 1, 1, "remove the notify program of a service", NULL,
+	 set_options, cli_run_operation, NULL},
+	{"link add", "NODE=ADDRESS...", 1, CLI_ARGS_MAX, "add a heartbeat link",
+	 "Each node needs its address first. A witness may lack the link. The groups keep running.",
+	 set_options, cli_run_operation, NULL},
+	{"link set", "LINK [NODE=ADDRESS...]", 1, CLI_ARGS_MAX,
+	 "change the addresses of a link, or list them",
+	 "LINK is its number, or an address on it. Another link must work meanwhile.", set_options,
+	 cli_set, NULL},
+	{"link remove", "LINK", 1, 1, "remove a heartbeat link",
+	 "LINK is its number, or an address on it.", set_options, cli_run_operation, NULL},
 	{"node list", "[NODE]", 0, 1, "list the nodes", NULL, NULL, cli_list_objects, &cli_nodes},
 	{"node standby", "[NODE]", 0, 1, "put a node in standby, which moves all groups off it",
 	 "NODE defaults to this node. The node keeps its vote, and its replicas and clone "
@@ -720,6 +785,17 @@ const struct cli_command cli_commands[] = {
 	 "--i-checked-that-it-is-off, the command explains what to check first. It is refused "
 	 "while the node is reachable.",
 	 fence_confirm_options, cli_fence_confirm_node_off, NULL},
+	{"fence add", "NAME KEY=VALUE...", 2, CLI_ARGS_MAX, "add a fence device, such as a BMC",
+	 "A key that the device lacks is a parameter of its agent. The device becomes the last "
+	 "level of its nodes, and its password is stored on all nodes. Examples:\n"
+	 "bmc1 nodes=n1 agent=fence_holdfast_ipmi ip=10.0.1.1 username=ha\n"
+	 "pdu nodes=n1:3,n2:4 agent=fence_apc_snmp ip=10.0.1.9",
+	 device_options, cli_fence_change, NULL},
+	{"fence set", "FENCE_DEVICE [KEY=VALUE...]", 1, CLI_ARGS_MAX,
+	 "change the settings of a fence device, or list them", NULL, device_options,
+	 cli_fence_change, NULL},
+	{"fence remove", "FENCE_DEVICE", 1, 1, "remove a fence device and the levels that need it",
+	 NULL, set_options, cli_run_operation, NULL},
 	{"may reboot", "[NODE]", 0, 1, "check whether a node can safely reboot now",
 	 "With --take, the command also acquires a cluster-wide reboot lock, so that only one node "
 	 "reboots at a time.\n"
@@ -856,6 +932,11 @@ const struct cli_command cli_commands[] = {
 	 "Opens a copy of the active configuration in $VISUAL or $EDITOR, and then proceeds like "
 	 "'config apply'. If that fails, the copy is kept.",
 	 edit_options, cli_config_edit, NULL},
+	{"config log", "", 0, 0, "show who has changed the configuration, when and how", NULL,
+	 log_options, cli_config_log, NULL},
+	{"config revert", "VERSION", 1, 1, "return to an earlier version of the configuration",
+	 "'config log' has the numbers. Tokens, volumes and sites stay as they are now.",
+	 set_options, cli_run_operation, NULL},
 	{"config check", "[FILE]", 0, 1, "check a configuration file and show its failover times",
 	 "The default for FILE is " CLI_DEFAULT_CONFIG
 	 ". Exit status: 0 the file is valid, 2 it has errors, 66 it cannot be read.",

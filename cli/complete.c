@@ -70,6 +70,17 @@ static void offer_objects(struct cli *cli, const char *prefix, const char *list)
 		offer(cli, prefix, field_get_string(object, "name"), NULL);
 }
 
+static void offer_fence_devices(struct cli *cli, const char *prefix)
+{
+	struct cli quiet = cli_copy_quiet(cli);
+	_cleanup_json_ json_t *reply = call_agent(
+		&quiet, "GetSettings", json_pack("{s:s}", "kind", "device"), QUERY_TIMEOUT_US);
+	const json_t *device;
+
+	field_each (device, reply, "objects")
+		offer(cli, prefix, field_get_string(device, "name"), NULL);
+}
+
 /* Offers the values for a placeholder of the help, such as "[NODE]", "FILE..." or "on|off". */
 static void offer_values(struct cli *cli, const char *prefix, const char *placeholder)
 {
@@ -108,6 +119,8 @@ static void offer_values(struct cli *cli, const char *prefix, const char *placeh
 			offer_objects(cli, prefix, kinds[i][1]);
 		else if (strcmp(word, kinds[i][0]) == 0)
 			fputs(":files\n", cli->out);
+	if (strcmp(word, "FENCE_DEVICE") == 0)
+		offer_fence_devices(cli, prefix);
 	if (strcmp(word, "SERVICE") == 0)
 		offer_services(cli, prefix, "");
 	if (strcmp(word, "GROUP") == 0 || strcmp(word, "OBJECT") == 0)
@@ -116,12 +129,32 @@ static void offer_values(struct cli *cli, const char *prefix, const char *placeh
 		offer(cli, prefix, strsep(&rest, "|"), NULL);
 }
 
+/* What the words before the last one say about the object whose keys are completed. */
+struct subject {
+	const char *command, *name, *type;
+};
+
+/* Bash splits "type=disk" into three words. */
+static const char *find_type(char *const *words)
+{
+	for (; words[1]; words++) {
+		if (strncmp(*words, "type=", strlen("type=")) == 0)
+			return *words + strlen("type=");
+		if (strcmp(*words, "type") == 0 && strcmp(words[1], "=") == 0 && words[2] &&
+		    words[3])
+			return words[2];
+	}
+	return NULL;
+}
+
 /* Offers the keys of `object`, or the values of `key` if that is not NULL. */
-static void offer_keys(struct cli *cli, const char *prefix, const char *object, const char *key,
-		       bool with_values)
+static void offer_keys(struct cli *cli, const char *prefix, const struct subject *object,
+		       const char *key, bool with_values)
 {
 	struct cli quiet = cli_copy_quiet(cli);
-	const json_t *reply = config_describe_keys(&quiet, object), *entry, *choice;
+	const json_t *reply = config_describe_keys(&quiet, object->command, object->name,
+						   object->type),
+		     *entry, *choice;
 	char word[2 * WORD_SIZE];
 
 	field_each (entry, reply, "keys") {
@@ -143,7 +176,7 @@ static void offer_keys(struct cli *cli, const char *prefix, const char *object, 
 }
 
 /* `last` points to the word to complete, which follows at least the command and the object. */
-static void offer_assignment(struct cli *cli, const char *object, char *const *last,
+static void offer_assignment(struct cli *cli, const struct subject *object, char *const *last,
 			     bool with_values)
 {
 	if (strcmp(*last, "=") == 0)
@@ -154,11 +187,19 @@ static void offer_assignment(struct cli *cli, const char *object, char *const *l
 		offer_keys(cli, *last, object, NULL, with_values);
 }
 
+/* Whether the first placeholder is KEY, or has the form NAME=VALUE. */
+static bool is_assignment(const char *arguments)
+{
+	return strncmp(arguments, "KEY", strlen("KEY")) == 0 ||
+	       arguments[strcspn(arguments, " =")] == '=';
+}
+
 enum cli_exit cli_complete(struct cli *cli, char *const *words)
 {
 	const struct cli_command *command = NULL;
 	const struct cli_option *pending = NULL; /* The option whose value is the next word. */
 	const char *first = NULL, *arguments = "", *object = NULL;
+	const char *type = *words ? find_type(words) : NULL;
 
 	if (!*words)
 		return CLI_USAGE;
@@ -193,11 +234,12 @@ enum cli_exit cli_complete(struct cli *cli, char *const *words)
 	} else if (**words == '-') {
 		offer_options(cli, *words, command ? command->options : NULL);
 		offer_options(cli, *words, cli_common_options);
-	} else if (object && strstr(arguments, "KEY")) {
-		offer_assignment(cli, object, words, strchr(arguments, '='));
+	} else if (command && is_assignment(arguments)) {
+		offer_assignment(cli, &(struct subject){command->name, object ?: "", type}, words,
+				 strchr(arguments, '='));
 	} else if (command) {
 		offer_values(cli, *words, arguments);
-		if (strstr(arguments, "KEY"))
+		if (strncmp(arguments, "OBJECT", strlen("OBJECT")) == 0 && strstr(arguments, "KEY"))
 			offer(cli, *words, "cluster", NULL);
 	} else {
 		offer_commands(cli, *words, first);

@@ -144,7 +144,7 @@ void cli_resolve_names(struct cli *cli, const struct cli_command *command, struc
 	const char *placeholder = command->arguments;
 	struct resolver r = {.cli = cli};
 
-	/* The first two find their objects themselves, and fencing must not wait for a status. */
+	/* The editor finds its objects itself, and fencing must not wait for a status. */
 	if (cli_command_matches(command, "set", NULL) ||
 	    cli_command_matches(command, "unset", NULL) ||
 	    cli_command_matches(command, "fence", NULL))

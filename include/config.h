@@ -783,9 +783,9 @@ bool config_group_is_implicit(const struct group_config *group);
 /* Prints the managed part. The caller frees the result; NULL if out of memory. */
 char *config_print_managed(const struct config *config);
 /*
- * Returns `text` with its managed part replaced by the managed part of `from`, if there is any. What
- * the user has written after its beginning moves before it. The caller frees the result, or gets
- * NULL.
+ * Returns `text` with its managed part replaced by the managed part of `from`, if there is any.
+ * What the user has written after its beginning moves before it. The caller frees the result, or
+ * gets NULL.
  */
 char *config_replace_managed_part(const char *text, const char *from);
 /*

@@ -17,11 +17,6 @@
 #define CONFIG_TXN_NODES_MAX   32
 #define CONFIG_TXN_ERRMSG_SIZE (VARLINK_HOST_ERROR_SIZE + 256)
 
-/* Parts of warnings in transaction.problems, which `holdfast set` treats specially. */
-#define CONFIG_WARNING_REVERTS		"the file reverts changes made by configuration"
-#define CONFIG_WARNING_MANUAL_EDITS	"has manual edits on this node that were never applied"
-#define CONFIG_WARNING_UNUSABLE_ADDRESS "this node cannot use the new address"
-
 /* The format takes the name of the node. */
 #define CONFIG_ERROR_MISSED_CHANGE                                                                \
 	"nothing was changed, because %s has missed a change of the configuration. Start a node " \
@@ -78,7 +73,7 @@ struct transaction {
 	struct txn_participant nodes[CONFIG_TXN_NODES_MAX];
 	char id[17], hash[17];
 	bool discards_missed; /* The commit discards a missed change, and revokes all API tokens. */
-	/* Array of {server, line, warning, text}, without duplicates across nodes. */
+	/* Array of {node, line, warning, text, code}, without duplicates across nodes. */
 	json_t *problems;
 	json_t *affected; /* Groups whose resources change. */
 	json_t *running;  /* Affected groups that are not stopped. */
@@ -106,8 +101,7 @@ struct transaction {
  */
 _must_check_ int config_txn_prepare(struct transaction *t);
 /*
- * The dry run of config_txn_prepare(), after which no commit is possible (C11). It ignores `base`
- * and leaves `running` empty.
+ * The dry run of config_txn_prepare(), after which no commit is possible (C11). It ignores `base`.
  */
 _must_check_ int config_txn_check(struct transaction *t);
 /* Returns true if all nodes already use this configuration. */

@@ -3,6 +3,7 @@
  * holdfast-manager(8): dispatches requests to their handlers. Each request runs in a forked child,
  * so a request that crashes or hangs does not affect the main process.
  */
+#include "agent/manager/changes.h"
 #include "agent/manager/config_job.h"
 
 #include "lib/util/capability.h"
@@ -75,6 +76,11 @@ static const struct {
 	{"OperationPlan", .handle = handle_operation_plan},
 	{"OperationStart", .handle = handle_operation_start},
 	{"OperationGet", .handle = handle_operation_get},
+	{"JournalPut", .handle = handle_journal_put},
+	{"GetJournal", .handle = handle_get_journal},
+	{"SecretPut", .handle = handle_secret_put},
+	{"GetConfigLog", .handle = handle_get_config_log},
+	{"GetConfigVersion", .handle = handle_get_config_version},
 	{"GetKeys", .handle = handle_get_keys},
 	{"UnitList", .handle = handle_unit_list},
 	{"TokenCreate", .handle = handle_token_create},

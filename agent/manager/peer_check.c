@@ -4,7 +4,7 @@
  * between two nodes would be noticed only when a command needs it. holdfastd requests the check of
  * the command channel (docs/design/channel.md) periodically, and the status shows the result.
  */
-#include "agent/manager/request.h"
+#include "agent/manager/changes.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -57,6 +57,8 @@ static void check_and_report_peer(struct request_context *req, uint8_t node)
 
 json_t *handle_peer_check(struct request_context *req)
 {
+	/* This request also follows each start of the daemon, and so a reboot. */
+	journals_look_after(req);
 	for (uint8_t n = 0; n < req->config->n_nodes; n++)
 		if (n != req->self && config_runs_daemon(req->config, n))
 			check_and_report_peer(req, n);

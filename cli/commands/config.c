@@ -293,29 +293,11 @@ enum cli_exit cli_config_export(struct cli *cli, const struct cli_args *args)
 
 /* ---- diff ---- */
 
-static json_t *diff_config_texts(struct cli *cli, const char *from, const char *to, bool as_applied)
+static json_t *diff_config_texts(struct cli *cli, const char *from, const char *to)
 {
 	char *argv[] = {(char *)TOOL, (char *)"diff", NULL};
 
-	return tool_run_and_parse_json(
-		cli, argv,
-		json_pack("{s:s, s:s, s:b}", "from", from, "to", to, "as_applied", as_applied));
-}
-
-json_t *config_diff_new_vs_active(struct cli *cli, const char *to)
-{
-	_cleanup_free_ char *from = config_fetch_text(cli);
-	const json_t *resolved;
-
-	if (from)
-		return diff_config_texts(cli, from, to, true);
-	/*
-	 * Fetching the active configuration file failed, for example because it is not UTF-8. Fall
-	 * back to the normalized form that `config show` prints.
-	 */
-	resolved = call_agent(cli, "GetConfig", NULL, CALL_TIMEOUT_US);
-	return resolved ? diff_config_texts(cli, field_get_string(resolved, "text"), to, true)
-			: NULL;
+	return tool_run_and_parse_json(cli, argv, json_pack("{s:s, s:s}", "from", from, "to", to));
 }
 
 static enum cli_exit diff_against_node(const struct cli *cli, const char *name, const char *local,
@@ -326,8 +308,7 @@ static enum cli_exit diff_against_node(const struct cli *cli, const char *name, 
 
 	other.host = name;
 	remote = call_agent(&other, "GetConfig", NULL, CALL_TIMEOUT_US);
-	lines = remote ? diff_config_texts(&other, local, field_get_string(remote, "text"), false)
-		       : NULL;
+	lines = remote ? diff_config_texts(&other, local, field_get_string(remote, "text")) : NULL;
 	lines = json_object_get(lines, "differences");
 	(void)json_object_set(result, name, lines);
 	for (size_t i = 0; !cli->json && i < json_array_size(lines); i++)

@@ -24,8 +24,6 @@ char *config_fetch_text_to_edit(struct cli *cli);
  * take over, a host of the client's choice.
  */
 void config_check_delegated_address(struct cli *cli, const json_t *nodes, const char *address);
-/* Returns the arrays "differences" and "costs", with sentences about applying the text `to`. */
-json_t *config_diff_new_vs_active(struct cli *cli, const char *to);
 /*
  * Returns an edited copy of the active configuration, without applying it. Runs `holdfast-tool
  * SUBCOMMAND` with the JSON input {"text": configuration, key: value}. The field "text" of the
@@ -41,20 +39,13 @@ void config_apply_text(struct cli *cli, const char *text);
 /* Like config_apply_text(), but returns the exit code, and may stop the groups that change. */
 enum cli_exit config_try_apply_text(struct cli *cli, const char *text, bool stop_groups);
 
-/* A change that a command has made to the text of the active configuration. */
-struct config_edit {
-	const char *text, *base; /* after and before the change */
-	const json_t *effects;	 /* sentences about further interruptions, for the confirmation */
-	bool is_confirmed;
-	bool force; /* An address that a node cannot use is only a warning. */
-};
 /*
- * Like `config apply`, with the options --yes and --dry-run of `args`. It fails if the active text
- * is no longer `base`. On success, *ret_result has what --json would print; the caller owns it.
+ * Returns an object with the "keys" (include/config_settings.h) that a command such as "monitor
+ * set" takes for `object`. `type` is that of a new object, or NULL. The result is never freed.
  */
-enum cli_exit config_apply_edit(struct cli *cli, const struct cli_args *args,
-				const struct config_edit *edit, json_t **ret_result);
-/* Returns an object with the "keys" of an object (include/config_settings.h). It is never freed. */
-const json_t *config_describe_keys(struct cli *cli, const char *object);
+const json_t *config_describe_keys(struct cli *cli, const char *command, const char *object,
+				   const char *type);
+
+cli_function cli_config_log, cli_fence_change;
 
 #endif

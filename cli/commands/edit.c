@@ -96,10 +96,12 @@ static void fail_if_config_changed(struct cli *cli, const char *original, const 
 			      path);
 }
 
-static enum cli_exit apply_draft(struct cli *cli, const struct cli_args *args, const char *path)
+static enum cli_exit apply_draft(struct cli *cli, const struct cli_args *args, const char *path,
+				 const char *original)
 {
 	const struct cli_command *apply = cli_find_command("config", "apply");
-	struct cli_args forwarded = {.options = apply->options, .arg = {path}};
+	struct cli_args forwarded = {
+		.options = apply->options, .arg = {path}, .userdata = original};
 
 	for (size_t i = 0; apply->options[i].name; i++)
 		for (size_t k = 0; args->options[k].name; k++)
@@ -140,7 +142,7 @@ enum cli_exit cli_config_edit(struct cli *cli, const struct cli_args *args)
 					 : CLI_OK;
 		}
 		fail_if_config_changed(cli, original, path);
-		code = apply_draft(cli, args, path);
+		code = apply_draft(cli, args, path, original);
 	} while (code != CLI_OK && cli->interactive && !cli->json &&
 		 confirm_prompt(&nonfatal, "", "Edit the configuration again") == CLI_OK);
 	/* A draft that differs only in its comments has not been installed. */

@@ -335,33 +335,19 @@ static json_t *lines_to_json_array(char *text)
 
 static int print_differences(const struct config *from, const struct config *to)
 {
-	_cleanup_free_ char *text = delegation_is_active()
-					    ? config_format_public_differences(from, to)
-					    : config_format_differences(from, to);
+	_cleanup_free_ char *text = config_format_differences(from, to);
 	json_t *reply;
 	int r;
 
 	if (!text)
 		return EX_OSERR;
-	reply = json_pack("{s:o, s:o}", "differences", lines_to_json_array(text), "costs",
-			  cost_describe_new_protections(from, to));
+	reply = json_pack("{s:o}", "differences", lines_to_json_array(text));
 	r = json_dumpf(reply, stdout, JSON_ENSURE_ASCII);
 	json_decref(reply);
 	return r < 0 || fflush(stdout) != 0 ? EX_IOERR : EX_OK;
 }
 
 /* Loads "to" as a node would apply it: with the managed section and local settings of "from". */
-static int load_as_applied(json_t *input, const struct config *from, struct config **ret)
-{
-	_cleanup_free_ char *text = config_replace_managed_part(field_get_string(input, "to"),
-								field_get_string(input, "from"));
-	int r = json_object_set_new(input, "to", json_string(text)) < 0
-			? -ENOMEM
-			: load_config_from_json_field(input, "to", ret);
-
-	return r < 0 ? r : config_keep_local_settings(*ret, from);
-}
-
 int config_diff_main(int argc, char **)
 {
 	struct config *from = NULL, *to = NULL;
@@ -371,9 +357,7 @@ int config_diff_main(int argc, char **)
 	if (!input)
 		return EX_USAGE;
 	if (load_config_from_json_field(input, "from", &from) >= 0 &&
-	    (field_get_bool(input, "as_applied")
-		     ? load_as_applied(input, from, &to)
-		     : load_config_from_json_field(input, "to", &to)) >= 0)
+	    load_config_from_json_field(input, "to", &to) >= 0)
 		code = print_differences(from, to);
 	(void)config_free(from);
 	(void)config_free(to);

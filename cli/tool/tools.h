@@ -30,13 +30,9 @@ int edit_parse_config(const char *text, struct config **ret, char errmsg[CONFIG_
 int config_check_main(int argc, char **argv);
 /*
  * The subcommand `diff` reads two configurations as {"from": TEXT, "to": TEXT} from standard input,
- * and prints {"differences": [LINE, ...], "costs": [LINE, ...]}. With "as_applied": true, it omits
- * the settings that `config apply` leaves unchanged.
+ * and prints {"differences": [LINE, ...]}.
  */
 int config_diff_main(int argc, char **argv);
-struct config;
-/* Returns the array "costs" of that reply, which is empty unless `to` adds a protection. */
-json_t *cost_describe_new_protections(const struct config *from, const struct config *to);
 /*
  * The subcommand `remove` reads {"text": TEXT, "node": NAME} from standard input, and prints
  * {"text": TEXT} with that node removed from the configuration.
@@ -55,8 +51,6 @@ int edit_set_storage_main(int argc, char **argv);
  * that group added.
  */
 int edit_add_group_main(int argc, char **argv);
-/* The steps of `holdfast set` that need the configuration. settings.c describes their input. */
-int settings_main(int argc, char **argv);
 /*
  * The subcommands `add-service` and `remove-service` read {"text", "unit", "name"}, where "name" is
  * the unit as the administrator has named it. The first also reads the "units" of the step

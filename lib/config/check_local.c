@@ -249,11 +249,14 @@ static void check_secret_file(const struct config_slot *slot, const char *path,
 	const char *section_name = config_section_to_string(slot->section);
 	struct stat st;
 
-	if (stat(path, &st) < 0)
+	if (stat(path, &st) < 0) {
 		config_warning(report, slot->section, slot->object,
 			       "cannot read the secret %.200s: %s. This machine cannot use the %s",
 			       path, strerror(errno), section_name);
-	else if (!S_ISREG(st.st_mode))
+		config_report_set_code(report, CONFIG_PROBLEM_MISSING_SECRET);
+		return;
+	}
+	if (!S_ISREG(st.st_mode))
 		config_warning(report, slot->section, slot->object,
 			       "the secret %.200s is not a regular file", path);
 	else if (st.st_uid != 0 || (st.st_mode & (S_IRWXG | S_IRWXO)))

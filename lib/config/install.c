@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Writes a configuration file without exposing its secrets. */
 #include "include/config_values.h"
+#include "include/config_versions.h"
 
 #include "lib/util/dry_run.h"
 #include "lib/util/file.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -34,4 +36,11 @@ int config_replace_file(const char *path, const char *text)
 	    chmod(path, st.st_mode & 07777 & ~(mode_t)S_IRWXO) < 0)
 		return -errno;
 	return file_replace_with_backup(path, text, strlen(text));
+}
+
+int config_rewrite_file(const char *path, const char *text)
+{
+	char target[PATH_MAX];
+
+	return file_write_atomic(realpath(path, target) ?: path, text, strlen(text), NULL);
 }

@@ -6,23 +6,68 @@
  */
 #include "lib/config/read.h"
 #include "include/config_values.h"
+#include "lib/config/scan.h"
 #include "lib/util/conftext.h"
 
+#include <ctype.h>
 #include <string.h>
 
 /* ---- the text of the managed part ---- */
+
+static bool is_managed_setting(const char *at)
+{
+	for (const struct config_key *key = config_section_keys[CONFIG_FILE]; key->name; key++)
+		if (key->section >= CONFIG_MANAGED && scan_is_name(at, key->name))
+			return true;
+	return false;
+}
+
+/* Returns the end of a setting, a comment or another token at the top level, with its line end. */
+static const char *skip_item(const char *at)
+{
+	const char *end = isalpha((unsigned char)*at) ? scan_skip_setting(at)
+						      : conftext_token_end(at) ?: strchr(at, '\0');
+	const char *line_end = end + strspn(end, " \t");
+
+	return *at != '\n' && *line_end == '\n' ? line_end + 1 : end;
+}
+
+/* Prints either the items of Holdfast or those of the user, from the managed part on. */
+static void print_items(const char *at, bool managed, FILE *out)
+{
+	bool is_open = false;
+
+	for (const char *end; *at; at = end) {
+		end = skip_item(at);
+		if (managed !=
+		    (is_managed_setting(at) ||
+		     strncmp(at, CONFIG_MANAGED_HEADER, strlen(CONFIG_MANAGED_HEADER)) == 0))
+			continue;
+		(void)fwrite(at, 1, (size_t)(end - at), out);
+		is_open = end[-1] != '\n';
+	}
+	if (is_open && !managed)
+		(void)fputc('\n', out);
+}
 
 char *config_replace_managed_part(const char *text, const char *from)
 {
 	const char *theirs = conftext_find_managed_part(from),
 		   *ours = conftext_find_managed_part(text);
-	size_t n = (size_t)(ours - text);
-	bool open = n > 0 && text[n - 1] != '\n';
-	char *ret;
+	_cleanup_free_ char *result = NULL;
+	size_t size;
+	FILE *out;
 
 	if (!*theirs)
 		return strdup(text);
-	return asprintf(&ret, "%.*s%s%s", (int)n, text, open ? "\n" : "", theirs) < 0 ? NULL : ret;
+	out = open_memstream(&result, &size);
+	if (!out)
+		return NULL;
+	(void)fprintf(out, "%.*s%s", (int)(ours - text), text,
+		      ours > text && ours[-1] != '\n' ? "\n" : "");
+	print_items(ours, false, out);
+	print_items(theirs, true, out);
+	return fclose(out) == 0 ? TAKE_PTR(result) : NULL;
 }
 
 /*

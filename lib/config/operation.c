@@ -5,6 +5,7 @@
 #include "lib/config/settings.h"
 #include "lib/util/parse.h"
 #include "lib/util/unit_name.h"
+#include "lib/util/words.h"
 
 #include <errno.h>
 #include <string.h>
@@ -330,24 +331,6 @@ int operation_prepare(const struct config *config, const char *text, const json_
 
 /* ---- display ---- */
 
-static void print_shell_word(const char *word, FILE *out)
-{
-	static const char harmless[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-				       "0123456789_-+=:,./@%";
-
-	if (!word[strspn(word, harmless)]) {
-		(void)fputs(word, out);
-		return;
-	}
-	(void)fputc('\'', out);
-	for (const char *at = word; *at; at++)
-		if (*at == '\'')
-			(void)fputs("'\\''", out);
-		else
-			(void)fputc(*at, out);
-	(void)fputc('\'', out);
-}
-
 char *operation_format_command(const struct operation *operation, bool hide_secrets)
 {
 	_cleanup_free_ char *text = NULL;
@@ -368,8 +351,7 @@ char *operation_format_command(const struct operation *operation, bool hide_secr
 				       word);
 			word = hidden;
 		}
-		(void)fputc(' ', out);
-		print_shell_word(word, out);
+		words_print(out, WORDS_COMMAND, word, false);
 	}
 	return fclose(out) == 0 ? TAKE_PTR(text) : NULL;
 }

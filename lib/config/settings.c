@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Finds the objects and keys that `holdfast set` names, and applies the assignments. */
+/* Finds the keys that a change names, applies its assignments, and lists an object's keys. */
 #include "lib/config/settings.h"
 
-#include "include/config_node_names.h"
 #include "include/config_values.h"
 #include "lib/util/distance.h"
 #include "lib/util/parse.h"
@@ -12,157 +11,6 @@
 
 #define TARGETS_MAX  (1 + RESOURCES_MAX + MONITORS_MAX)
 #define CHECK_PREFIX "check_" /* selects a key of the monitors, as in check_interval */
-
-/* ---- objects ---- */
-
-static const enum config_section named_sections[] = {CONFIG_GROUP, CONFIG_RESOURCE, CONFIG_MONITOR,
-						     CONFIG_NODE, CONFIG_EXCLUSION};
-#define N_NAMED_SECTIONS (sizeof named_sections / sizeof *named_sections)
-
-static struct settings_object make_service_object(const struct config *config,
-						  const struct config_service *service)
-{
-	return (struct settings_object){.is_service = true,
-					.service = *service,
-					.target = {CONFIG_GROUP, &config->groups[service->group]}};
-}
-
-static bool find_in_section(const struct config *config, enum config_section section,
-			    const char *name, struct settings_object *ret)
-{
-	int i = config_find_object(config, section, name);
-	struct config_service service;
-
-	if (i < 0)
-		return false;
-	*ret = (struct settings_object){
-		.target = {section, config_get_object(config, section, (size_t)i)}};
-	if (section != CONFIG_GROUP)
-		return true;
-	/* The keys of a group with one service include those of its main resource. */
-	for (size_t cursor = 0; config_next_service(config, &cursor, &service);) {
-		if (service.group == i && !service.shares_group) {
-			*ret = make_service_object(config, &service);
-			return true;
-		}
-	}
-	service = config_group_as_service(config, (uint16_t)i);
-	*ret = make_service_object(config, &service);
-	return true;
-}
-
-static void suggest_object(const struct config *config, struct nearest_name *nearest)
-{
-	struct config_service service;
-
-	nearest_name_offer(nearest, "cluster");
-	for (size_t cursor = 0; config_next_service(config, &cursor, &service);)
-		nearest_name_offer(nearest, service.name);
-	for (size_t s = 0; s < N_NAMED_SECTIONS; s++) {
-		const char *name;
-
-		for (size_t i = 0; (name = config_get_object(config, named_sections[s], i)); i++)
-			nearest_name_offer(nearest, name);
-	}
-}
-
-/* Returns the name in "KIND:NAME", or NULL if the text has another prefix. */
-static const char *skip_kind(const char *text, const char *kind)
-{
-	size_t n = strlen(kind);
-
-	return strncmp(text, kind, n) == 0 && text[n] == ':' ? text + n + 1 : NULL;
-}
-
-/* A group, its service and its resource often have one name, and that is not ambiguous. */
-static bool includes_object(const struct config *config, const struct settings_object *outer,
-			    const struct settings_object *inner)
-{
-	const struct resource_config *resource = inner->target.object;
-	const struct monitor_config *monitor = inner->target.object;
-
-	if (!outer->is_service)
-		return false;
-	if (inner->is_service)
-		return inner->service.group == outer->service.group;
-	if (inner->target.section == CONFIG_RESOURCE)
-		return resource->group == outer->service.group;
-	return inner->target.section == CONFIG_MONITOR &&
-	       config_get_monitor_group(config, monitor) == outer->service.group;
-}
-
-static bool find_further_unit(const struct config *config, const char *name,
-			      struct settings_object *ret)
-{
-	for (uint16_t i = 0; i < config->n_resources; i++) {
-		if (!config_resource_runs_unit(&config->resources[i], name))
-			continue;
-		*ret = (struct settings_object){.target = {CONFIG_RESOURCE, &config->resources[i]}};
-		return true;
-	}
-	return false;
-}
-
-static int find_object(const struct config *config, const char *name, struct settings_object *ret,
-		       struct config_settings_error *error)
-{
-	struct nearest_name nearest = {.typed = name};
-	struct config_service service;
-	bool found = config_find_service(config, skip_kind(name, "service") ?: name, &service);
-	int node;
-
-	if (found)
-		*ret = make_service_object(config, &service);
-	if (strcmp(name, "cluster") == 0) {
-		*ret = (struct settings_object){.target = {CONFIG_CLUSTER, config}};
-		return 0;
-	}
-	for (size_t s = 0; s < N_NAMED_SECTIONS; s++) {
-		const char *kind = config_section_to_string(named_sections[s]);
-		struct settings_object other;
-
-		if (!find_in_section(config, named_sections[s], skip_kind(name, kind) ?: name,
-				     &other))
-			continue;
-		if (found && !includes_object(config, ret, &other))
-			return settings_set_error(
-				error, "NoSuchObject",
-				"several objects are called '%s'. Name one as %s:%s or %s:%s", name,
-				s && !ret->is_service
-					? config_section_to_string(ret->target.section)
-				: config_find_service(config, name, &service) ? "service"
-									      : "group",
-				name, kind, name);
-		if (!found)
-			*ret = other;
-		found = true;
-	}
-	if (found || find_further_unit(config, name, ret))
-		return 0;
-	node = config_match_node(config, skip_kind(name, "node") ?: name);
-	if (node >= 0 && find_in_section(config, CONFIG_NODE, config->nodes[node].name, ret))
-		return 0;
-	if (strcmp(name, "fencing") == 0 && config->fencing.n_devices > 0) {
-		*ret = (struct settings_object){.target = {CONFIG_FENCING, config}};
-		return 0;
-	}
-	suggest_object(config, &nearest);
-	return settings_set_error(
-		error, "NoSuchObject",
-		"there is no service, group, resource, monitor or node '%.100s'. %s%s%s", name,
-		*nearest.name ? "Did you mean '" : "To list the services: holdfast service list",
-		nearest.name, *nearest.name ? "'?" : "");
-}
-
-uint16_t config_settings_get_group(const struct config *config, const char *object)
-{
-	struct config_settings_error error;
-	struct settings_object found;
-
-	if (find_object(config, object, &found, &error) < 0 || !found.is_service)
-		return UINT16_MAX;
-	return found.service.group;
-}
 
 /* ---- keys ---- */
 
@@ -194,22 +42,30 @@ static void list_targets(const struct config *config, const struct settings_obje
 				(struct settings_target){CONFIG_RESOURCE, &config->resources[r]};
 }
 
-/* A name or type identifies the object, and every local user can see a command line. */
-static bool is_settable(const struct config_key *key)
+/*
+ * A name or type identifies the object, and every local user can see a command line. Each node
+ * keeps its value of a local key, so a command can only give it a first one.
+ */
+static bool is_settable(struct settings_target target, const struct config_key *key)
 {
-	return key->type && !key->local && !key->type->secret && strcmp(key->name, "name") != 0 &&
-	       strcmp(key->name, "type") != 0 && strcmp(key->name, "removed") != 0;
+	return key->type && !key->type->secret && strcmp(key->name, "name") != 0 &&
+	       strcmp(key->name, "type") != 0 && strcmp(key->name, "removed") != 0 &&
+	       (!key->local ||
+		(target.section != CONFIG_AGENT &&
+		 !*(char **)config_get_field(key, (void *)(uintptr_t)target.object)));
 }
 
 /* `name` may select a member, as in "parameters.port". */
-static const struct config_key *find_key(struct settings_target target, const char *name)
+const struct config_key *settings_find_key(struct settings_target target, const char *name)
 {
+	const char *dot = strchr(name, '.');
 	const struct config_key *key;
 	char base[64];
 
 	(void)snprintf(base, sizeof base, "%.*s", (int)strcspn(name, "."), name);
 	key = config_key_find(target.section, target.object, base);
-	if (!key || !key->type || (strchr(name, '.') && !(key->type->kinds & KIND_GROUP)))
+	if (!key || !key->type ||
+	    (dot && !(key->type->kinds & KIND_GROUP && settings_is_member_name(dot + 1))))
 		return NULL;
 	return key;
 }
@@ -222,11 +78,16 @@ static bool is_common_key(enum config_section section, const struct config_key *
 	return false;
 }
 
-static const struct settings_shortcut *find_shortcut(const struct settings_object *object,
-						     const char *name)
+static bool has_shortcut(const struct settings_object *object, size_t i)
 {
-	for (size_t i = 0; object->is_service && settings_shortcuts[i]; i++)
-		if (strcmp(settings_shortcuts[i]->name, name) == 0)
+	return settings_shortcuts[i]->section == object->target.section;
+}
+
+const struct settings_shortcut *settings_find_shortcut(const struct settings_object *object,
+						       const char *name)
+{
+	for (size_t i = 0; settings_shortcuts[i]; i++)
+		if (has_shortcut(object, i) && strcmp(settings_shortcuts[i]->name, name) == 0)
 			return settings_shortcuts[i];
 	return NULL;
 }
@@ -243,12 +104,14 @@ static bool is_key_of_missing_check(const struct settings_edit *edit,
 	return false;
 }
 
-static int refuse_unknown_key(struct settings_edit *edit, const struct target_list *targets,
-			      const char *object, const char *name)
+int settings_refuse_unknown_key(struct settings_edit *edit, const char *object, const char *name)
 {
+	static struct target_list list;
+	const struct target_list *targets = &list;
 	struct nearest_name nearest = {.typed = name};
 	char hint[sizeof nearest.name + 32] = "";
 
+	list_targets(edit->config, &edit->object, &list);
 	if (*name && strchr("+-", name[strlen(name) - 1]))
 		return settings_set_error(edit->error, "NoSuchKey",
 					  "a key cannot be changed with '%c='. To add or remove a "
@@ -259,15 +122,20 @@ static int refuse_unknown_key(struct settings_edit *edit, const struct target_li
 					  "%s has no health check, and therefore no key '%s'. Add "
 					  "one with check=URL or check=tcp:PORT",
 					  object, name);
-	for (size_t i = 0; edit->object.is_service && settings_shortcuts[i]; i++)
-		nearest_name_offer(&nearest, settings_shortcuts[i]->name);
+	for (size_t i = 0; settings_shortcuts[i]; i++)
+		if (has_shortcut(&edit->object, i))
+			nearest_name_offer(&nearest, settings_shortcuts[i]->name);
 	for (const struct settings_target *t = targets->items; t < targets->items + targets->n; t++)
 		for (const struct config_key *key = NULL;
 		     (key = config_key_next(t->section, t->object, key));)
-			if (is_settable(key))
+			if (is_settable(*t, key))
 				nearest_name_offer(&nearest, key->name);
 	if (*nearest.name)
 		(void)snprintf(hint, sizeof hint, " Did you mean '%s'?", nearest.name);
+	if (edit->change->verb == CONFIG_VERB_ADD)
+		return settings_set_error(edit->error, "NoSuchKey",
+					  "%s has no key '%.100s'.%s holdfast.conf(5) has the keys",
+					  object, name, hint);
 	return settings_set_error(edit->error, "NoSuchKey",
 				  "%s has no key '%.100s'.%s To list its keys: holdfast set %s",
 				  object, name, hint, object);
@@ -280,11 +148,11 @@ static const char *select_targets(struct target_list *targets, const char *name)
 	size_t kept = 0;
 
 	for (size_t i = 0; i < targets->n; i++)
-		only_monitors &= !find_key(targets->items[i], name);
+		only_monitors &= !settings_find_key(targets->items[i], name);
 	if (only_monitors)
 		name += strlen(CHECK_PREFIX);
 	for (size_t i = 0; i < targets->n; i++)
-		if (find_key(targets->items[i], name) &&
+		if (settings_find_key(targets->items[i], name) &&
 		    (!only_monitors || targets->items[i].section == CONFIG_MONITOR))
 			targets->items[kept++] = targets->items[i];
 	targets->n = kept;
@@ -299,14 +167,6 @@ static bool is_main_target(const struct settings_edit *edit, struct settings_tar
 	       (resource != UINT16_MAX && target.object == &edit->config->resources[resource]);
 }
 
-static bool is_member_name(const char *name)
-{
-	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-				      "0123456789_-";
-
-	return *name && !name[strspn(name, allowed)];
-}
-
 /* The role may enable the watchdog, but neither disable it nor name its device. */
 static bool is_delegable(const struct config_key *key, const char *value)
 {
@@ -317,7 +177,7 @@ static bool is_delegable(const struct config_key *key, const char *value)
 static int write_target(struct settings_edit *edit, struct settings_target target, const char *name,
 			const char *value)
 {
-	if (edit->is_delegated && !is_delegable(find_key(target, name), value))
+	if (edit->is_delegated && !is_delegable(settings_find_key(target, name), value))
 		return settings_need_root(edit, "only root may make this change to %.100s", name);
 	return settings_write(edit, target, name, value);
 }
@@ -333,12 +193,10 @@ static int assign_table_key(struct settings_edit *edit, const char *object,
 
 	list_targets(edit->config, &edit->object, &targets);
 	name = select_targets(&targets, assignment->key);
-	if (targets.n == 0 || (strchr(name, '.') && !is_member_name(strchr(name, '.') + 1))) {
-		list_targets(edit->config, &edit->object, &targets);
-		return refuse_unknown_key(edit, &targets, object, assignment->key);
-	}
-	key = find_key(*first, name);
-	if (!is_settable(key))
+	if (targets.n == 0)
+		return settings_refuse_unknown_key(edit, object, assignment->key);
+	key = settings_find_key(*first, name);
+	if (!is_settable(*first, key))
 		return settings_refuse(edit, "%s can be changed only with: holdfast config edit",
 				       key->name);
 	if (!assignment->value && key->required)
@@ -374,7 +232,7 @@ static int report_invalid_text(struct settings_edit *edit, const struct config_r
 
 /*
  * Parses the edited text. Several keys may be valid only together, so only the last parse checks
- * their combination.
+ * their combination. `object` may be NULL.
  */
 static int reload(struct settings_edit *edit, const char *object, bool is_final)
 {
@@ -391,7 +249,7 @@ static int reload(struct settings_edit *edit, const char *object, bool is_final)
 	config_free(edit->config);
 	edit->config = config;
 	/* A service may be called after its unit, which is a key too. */
-	return is_final ? 0 : find_object(config, object, &edit->object, edit->error);
+	return object ? settings_find_object(config, object, &edit->object, edit->error) : 0;
 }
 
 enum edit_pass { PASS_NEW_OBJECTS, PASS_TABLE_KEYS, PASS_RULES, PASS_COUNT_ };
@@ -403,10 +261,12 @@ static int run_pass(struct settings_edit *edit, const char *object, enum edit_pa
 	int r = 0;
 
 	for (const struct config_assignment *a = assignments; r >= 0 && a < assignments + n; a++) {
-		const struct settings_shortcut *shortcut = find_shortcut(&edit->object, a->key);
+		const struct settings_shortcut *shortcut =
+			settings_find_shortcut(&edit->object, a->key);
 
 		if (!shortcut) {
-			r = pass == PASS_TABLE_KEYS ? assign_table_key(edit, object, a) : 0;
+			if (pass == PASS_TABLE_KEYS && edit->change->verb == CONFIG_VERB_SET)
+				r = assign_table_key(edit, object, a);
 			continue;
 		}
 		if (pass != (shortcut->creates_objects ? PASS_NEW_OBJECTS : PASS_RULES))
@@ -422,6 +282,14 @@ static int run_pass(struct settings_edit *edit, const char *object, enum edit_pa
 	return r;
 }
 
+static bool has_contradiction(const struct config *config, const char *a, const char *b)
+{
+	int first = config_find_group(config, a), second = config_find_group(config, b);
+
+	return first >= 0 && second >= 0 &&
+	       config_rules_contradict(config, (uint16_t)first, (uint16_t)second);
+}
+
 /* A contradiction that the file had before does not prevent other changes. */
 static int check_rules(struct settings_edit *edit, const struct config *before)
 {
@@ -430,7 +298,8 @@ static int check_rules(struct settings_edit *edit, const struct config *before)
 	for (uint16_t a = 0; a < config->n_groups; a++)
 		for (uint16_t b = a + 1U; b < config->n_groups; b++)
 			if (config_rules_contradict(config, a, b) &&
-			    !config_rules_contradict(before, a, b))
+			    !has_contradiction(before, config->groups[a].name,
+					       config->groups[b].name))
 				return settings_refuse(
 					edit,
 					"groups %s and %s would have to run both together and "
@@ -447,7 +316,7 @@ static int check_assignments(struct settings_edit *edit,
 		const struct config_assignment *a = &assignments[i];
 
 		if (!config_is_valid_text(a->key, false) ||
-		    !config_is_valid_text(a->value ?: "", false))
+		    !config_is_valid_text(a->value ?: "", true))
 			return settings_refuse(
 				edit, "keys and values must be UTF-8 without control characters");
 		for (size_t k = 0; k < i; k++)
@@ -459,33 +328,70 @@ static int check_assignments(struct settings_edit *edit,
 	return 0;
 }
 
+static int run_passes(struct settings_edit *edit)
+{
+	const struct config_settings_change *change = edit->change;
+	int r = reload(edit, change->object, false);
+
+	if (r >= 0 && edit->is_delegated && !edit->object.is_service &&
+	    edit->object.target.section != CONFIG_CLUSTER)
+		r = settings_need_root(edit, "only root may change %.100s, which is not a service",
+				       change->object);
+	for (enum edit_pass pass = 0; r >= 0 && pass < PASS_COUNT_; pass++)
+		r = run_pass(edit, change->object, pass, change->assignments, change->n);
+	return r;
+}
+
+static int edit_text(struct settings_edit *edit)
+{
+	const struct config_settings_change *change = edit->change;
+	const char *link = settings_skip_kind(change->object, "link");
+	bool removes = change->verb == CONFIG_VERB_REMOVE && !link;
+	int r;
+
+	if (change->verb == CONFIG_VERB_SET && !link)
+		return run_passes(edit);
+	r = reload(edit, removes ? change->object : NULL, false);
+	if (r < 0)
+		return r;
+	if (link)
+		return settings_edit_link(edit, link, change);
+	if (removes)
+		return settings_remove_object(edit);
+	r = settings_add_object(edit, change);
+	return r < 0 ? r : run_passes(edit);
+}
+
+/* What is still invalid after a removal has referred to the object. */
+static int explain_failed_removal(struct settings_edit *edit)
+{
+	const struct config_settings_error cause = *edit->error;
+
+	return settings_refuse(edit, "it is still needed. Without it: %.600s", cause.text);
+}
+
 int config_settings_edit(const char *text, const struct config_settings_change *change, char **ret,
 			 struct config_settings_error *error)
 {
-	const char *object = change->object;
-	struct settings_edit edit = {
-		.text = strdup(text), .is_delegated = change->is_delegated, .error = error};
+	struct settings_edit edit = {.text = strdup(text),
+				     .change = change,
+				     .is_delegated = change->is_delegated,
+				     .error = error};
 	struct config *before;
 	int r = edit.text ? check_assignments(&edit, change->assignments, change->n)
 			  : settings_refuse(&edit, "out of memory");
 
 	if (r >= 0)
-		r = reload(&edit, object, false);
+		r = reload(&edit, NULL, false);
 	before = TAKE_PTR(edit.config);
 	if (r >= 0)
-		r = reload(&edit, object, false);
-	if (r >= 0 && edit.is_delegated && !edit.object.is_service &&
-	    edit.object.target.section != CONFIG_CLUSTER)
-		r = settings_need_root(&edit, "only root may change %.100s, which is not a service",
-				       object);
-	for (enum edit_pass pass = 0; r >= 0 && pass < PASS_COUNT_; pass++)
-		r = run_pass(&edit, object, pass, change->assignments, change->n);
-	if (r >= 0)
-		r = reload(&edit, object, true);
+		r = edit_text(&edit);
+	if (r >= 0 && reload(&edit, NULL, true) < 0)
+		r = change->verb == CONFIG_VERB_REMOVE ? explain_failed_removal(&edit) : -EINVAL;
 	if (r >= 0)
 		r = check_rules(&edit, before);
 	if (r >= 0 && edit.is_delegated)
-		r = settings_check_delegated_edit(&edit, before);
+		r = settings_check_role(&edit, text, before);
 	if (r >= 0)
 		*ret = TAKE_PTR(edit.text);
 	free(edit.text);
@@ -496,17 +402,19 @@ int config_settings_edit(const char *text, const struct config_settings_change *
 
 /* ---- describing ---- */
 
-static json_t *describe_shortcut(const struct config *config, const struct config_service *service,
+static json_t *describe_shortcut(const struct config *config, const struct settings_object *object,
 				 const struct settings_shortcut *shortcut)
 {
 	_cleanup_list_ struct settings_list list = {};
 	_cleanup_free_ char *value = NULL;
 
-	shortcut->get(config, service, &list);
+	shortcut->get(config, object, &list);
 	value = settings_list_join(&list);
 	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:[]}", "key", shortcut->name, "object",
-			 service->name, "value", value, "default", "", "expects", shortcut->expects,
-			 "help", shortcut->help, "choices");
+			 object->is_service ? object->service.name
+					    : settings_get_name(object->target),
+			 "value", value, "default", "", "expects", shortcut->expects, "help",
+			 shortcut->help, "choices");
 }
 
 static json_t *list_choices(const struct config_type *type)
@@ -539,15 +447,22 @@ static const char *describe_type(const struct config_key *key)
 	return type->kinds & KIND_NUMBER ? "a number" : "a text";
 }
 
+json_t *settings_describe_key(const struct config_key *key, const char *name)
+{
+	return json_pack("{s:s, s:s, s:s, s:s, s:o}", "key", name, "help", key->help, "default",
+			 key->default_value ?: "", "expects", describe_type(key), "choices",
+			 list_choices(key->type));
+}
+
 static json_t *describe_key(const struct config *config, struct settings_target target,
 			    const struct config_key *key, const char *name)
 {
 	_cleanup_free_ char *value = settings_format_value(config, target, key);
+	json_t *entry = settings_describe_key(key, name);
 
-	return json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:o}", "key", name, "object",
-			 settings_get_name(target), "value", value, "default",
-			 key->default_value ?: "", "expects", describe_type(key), "help", key->help,
-			 "choices", list_choices(key->type));
+	(void)json_object_update_new(entry, json_pack("{s:s, s:s}", "object",
+						      settings_get_name(target), "value", value));
+	return entry;
 }
 
 /* Adds a key unless an earlier one hides it. A hidden key of a monitor has CHECK_PREFIX. */
@@ -576,17 +491,20 @@ json_t *config_settings_describe(const struct config *config, const char *object
 	json_t *list, *entry;
 	const char *key_name;
 
-	if (find_object(config, object, &found, error) < 0)
+	if (settings_skip_kind(object, "link"))
+		return settings_describe_link(config, settings_skip_kind(object, "link"), error);
+	if (settings_find_object(config, object, &found, error) < 0)
 		return NULL;
-	for (size_t i = 0; found.is_service && settings_shortcuts[i]; i++)
-		(void)json_object_set_new(
-			keys, settings_shortcuts[i]->name,
-			describe_shortcut(config, &found.service, settings_shortcuts[i]));
+	for (size_t i = 0; settings_shortcuts[i]; i++)
+		if (has_shortcut(&found, i))
+			(void)json_object_set_new(
+				keys, settings_shortcuts[i]->name,
+				describe_shortcut(config, &found, settings_shortcuts[i]));
 	list_targets(config, &found, &targets);
 	for (const struct settings_target *t = targets.items; t < targets.items + targets.n; t++)
 		for (const struct config_key *key = NULL;
 		     (key = config_key_next(t->section, t->object, key));)
-			if (is_settable(key))
+			if (is_settable(*t, key))
 				add_key(config, *t, key, keys);
 	list = json_array();
 	json_object_foreach (keys, key_name, entry)
@@ -600,11 +518,11 @@ static bool describes_delegable_key(const struct config *config,
 {
 	static struct target_list targets;
 
-	if (find_shortcut(object, name))
-		return true;
+	if (settings_find_shortcut(object, name))
+		return object->is_service;
 	list_targets(config, object, &targets);
 	name = select_targets(&targets, name);
-	return targets.n > 0 && find_key(targets.items[0], name)->delegable;
+	return targets.n > 0 && settings_find_key(targets.items[0], name)->delegable;
 }
 
 json_t *config_settings_describe_delegable(const struct config *config, const char *object,
@@ -615,7 +533,7 @@ json_t *config_settings_describe_delegable(const struct config *config, const ch
 	json_t *list, *entry;
 	size_t i;
 
-	if (!all || find_object(config, object, &found, error) < 0)
+	if (!all || settings_find_object(config, object, &found, error) < 0)
 		return NULL;
 	list = json_array();
 	json_array_foreach (all, i, entry) {
@@ -629,6 +547,10 @@ json_t *config_settings_describe_delegable(const struct config *config, const ch
 		    strstr(value, "://")) {
 			shown = config_hide_url_path(value);
 			(void)json_object_set_new(entry, "value", json_string(shown ?: ""));
+		} else if (strcmp(key, settings_check_key.name) == 0) {
+			/* The arguments of a program may be secret. */
+			(void)json_object_set_new(entry, "value",
+						  json_stringn(value, strcspn(value, " ")));
 		}
 		(void)json_array_append(list, entry);
 	}

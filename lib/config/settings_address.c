@@ -3,9 +3,9 @@
 #include "lib/config/settings.h"
 
 #include "include/resource_type.h"
-#include "lib/util/confwrite.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <string.h>
 
 #define ADDRESS_SIZE (INET6_ADDRSTRLEN + sizeof "/128")
@@ -22,9 +22,11 @@ static bool is_address_of(const struct config *config, const struct config_servi
 	       config_service_has_resource(config, service, resource);
 }
 
-static void get_addresses(const struct config *config, const struct config_service *service,
+static void get_addresses(const struct config *config, const struct settings_object *object,
 			  struct settings_list *ret)
 {
+	const struct config_service *service = &object->service;
+
 	ret->buffer = calloc(GROUPS_MAX, ADDRESS_SIZE);
 	for (uint16_t r = 0; ret->buffer && r < config->n_resources && ret->n < GROUPS_MAX; r++) {
 		const struct net_fip_config *fip = config->resources[r].fip;
@@ -48,6 +50,15 @@ static bool is_same_host(const struct net_fip_config *fip, const char *text, siz
 	(void)snprintf(host, sizeof host, "%.*s", (int)n, text);
 	return inet_pton(fip->family, host, &parsed) == 1 &&
 	       memcmp(&parsed, &fip->address, fip->family == AF_INET ? 4 : 16) == 0;
+}
+
+int config_find_floating_ip(const struct config *config, const char *text)
+{
+	for (uint16_t r = 0; r < config->n_resources; r++)
+		if (config->resources[r].fip &&
+		    is_same_host(config->resources[r].fip, text, strcspn(text, "/")))
+			return r;
+	return -ENOENT;
 }
 
 /* ---- the checks ---- */
@@ -242,11 +253,8 @@ static int remove_address(struct settings_edit *edit, const struct resource_conf
 {
 	int r = redirect_monitors(edit, resource->fip, heir);
 
-	if (r < 0)
-		return r;
-	return settings_take_text(
-		edit, config_text_remove_entry(edit->text, settings_get_name(edit->object.target),
-					       "resources", resource->name));
+	return r < 0 ? r
+		     : settings_remove(edit, (struct settings_target){CONFIG_RESOURCE, resource});
 }
 
 static int add_dependency(struct settings_edit *edit, const struct resource_config *resource,
@@ -270,25 +278,20 @@ static int add_address(struct settings_edit *edit, const char *address, bool is_
 		       unsigned int *number)
 {
 	const struct config_service *service = &edit->object.service;
-	const char *group = settings_get_name(edit->object.target);
+	const struct config_place place = {CONFIG_RESOURCE, NULL,
+					   settings_get_name(edit->object.target)};
 	const struct resource_config *main_resource =
 		service->resource != UINT16_MAX ? &edit->config->resources[service->resource]
 						: NULL;
-	_cleanup_free_ char *entry = NULL;
+	const char *clone = main_resource && main_resource->everywhere ? main_resource->name : NULL;
 	char name[NAME_SIZE];
-	int r;
+	int r = settings_check_edit(
+		edit, config_editor_add(&edit->text, place,
+					json_pack("{s:s, s:s, s:s, s:s*}", "type", "fip", "name",
+						  choose_name(edit, number, name), "address",
+						  address, "depends", clone)));
 
-	(void)choose_name(edit, number, name);
-	if (main_resource && main_resource->everywhere)
-		entry = confwrite_format(
-			"{ type = \"fip\"; name = \"%s\"; address = \"%s\"; depends = \"%s\"; }",
-			name, address, main_resource->name);
-	else
-		entry = confwrite_format("{ type = \"fip\"; name = \"%s\"; address = \"%s\"; }",
-					 name, address);
-	r = settings_take_text(
-		edit, entry ? config_text_add_entry(edit->text, group, "resources", entry) : NULL);
-	if (r < 0 || !is_first || !main_resource || main_resource->everywhere)
+	if (r < 0 || !is_first || !main_resource || clone)
 		return r;
 	return add_dependency(edit, main_resource, name);
 }
@@ -350,6 +353,7 @@ static int set_addresses(struct settings_edit *edit, const char *value)
 
 const struct settings_shortcut settings_address_key = {
 	.name = "address",
+	.section = CONFIG_GROUP,
 	.expects = "floating IPs with commas, such as 10.0.0.100/24",
 	.help = "The floating IPs, with commas, such as 10.0.0.100/24.",
 	.creates_objects = true,

@@ -5,7 +5,6 @@
 #include "include/config_mounts.h"
 #include "include/config_values.h"
 #include "include/resource_type.h"
-#include "lib/util/confwrite.h"
 #include "lib/util/dialog.h"
 #include "lib/util/parse.h"
 
@@ -78,12 +77,17 @@ char *config_describe_check(const struct monitor_config *m)
 	return text;
 }
 
-static void get_check(const struct config *config, const struct config_service *service,
+static void get_check(const struct config *config, const struct settings_object *object,
 		      struct settings_list *ret)
 {
+	const struct config_service *service = &object->service;
 	const struct monitor_config *m;
 
-	if (find_check(config, service, &m) > 0)
+	if (find_check(config, service, &m) > 0 && m->command)
+		ret->buffer =
+			settings_format_value(config, (struct settings_target){CONFIG_MONITOR, m},
+					      config_key_find(CONFIG_MONITOR, m, "command"));
+	else if (m)
 		ret->buffer = m->url ? strdup(m->url) : config_describe_check(m);
 	settings_list_add(ret, ret->buffer ?: "none");
 }
@@ -118,17 +122,18 @@ static int parse_check(struct settings_edit *edit, const char *value,
 {
 	const char *colon = strchrnul(value, ':');
 	const struct dialog_protocol *protocol;
+	bool is_program = value[strspn(value, "'\"")] == '/';
 	uint64_t port;
 	char word[32];
 
-	if (edit->is_delegated && *value == '/')
+	if (edit->is_delegated && is_program)
 		return settings_need_root(edit, "only root may choose a program as a check");
 	if (edit->is_delegated && strstr(value, "://") &&
 	    !settings_url_has_own_address(edit, value))
 		return settings_need_root(
 			edit, "only root may choose a URL whose host is not an address of %s",
 			edit->object.service.name);
-	if (*value == '/') {
+	if (is_program) {
 		*ret = (struct check){.type = MONITOR_SCRIPT, .keys = {{"command", value}}};
 		return 0;
 	}
@@ -151,10 +156,6 @@ static int parse_check(struct settings_edit *edit, const char *value,
 	return 0;
 }
 
-#define NEW_MONITOR                                              \
-	"{ type = \"%s\"; name = \"%s\"; target = \"%s\";\n\t  " \
-	"interval = \"%us\"; timeout = \"%us\"; retries = 2; first_wait = \"90s\";"
-
 static bool has_storage(const struct config *config, uint16_t group)
 {
 	for (uint16_t r = 0; r < config->n_resources; r++)
@@ -172,22 +173,20 @@ static int add_monitor(struct settings_edit *edit, const char *name, enum monito
 	bool has_unit = service->resource != UINT16_MAX, is_http = type == MONITOR_HTTP;
 	bool is_clone = has_unit && resources[service->resource].everywhere;
 	bool needs_limit = !is_clone && !edit->config->groups[service->group].limits_restarts;
-	_cleanup_free_ char *entry =
-		confwrite_format(needs_limit ? NEW_MONITOR " restarts = 1; }" : NEW_MONITOR " }",
-				 config_monitor_type_to_string(type), name,
-				 has_unit && !is_clone ? resources[service->resource].name
-						       : settings_get_name(edit->object.target),
-				 is_http ? 5U : 15U, is_http ? 4U : 8U);
-	struct monitor_config added = {.type = type};
-	int r = settings_take_text(
-		edit, entry ? config_text_add_entry(edit->text, NULL, "monitors", entry) : NULL);
+	bool watches_unit = has_unit && !is_clone;
+	const char *progress = has_storage(edit->config, service->group) ? "10m" : "1m";
+	json_t *keys = json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:s, s:o*, s:s*}", "type",
+				 config_monitor_type_to_string(type), "name", name, "target",
+				 watches_unit ? resources[service->resource].name
+					      : settings_get_name(edit->object.target),
+				 "interval", is_http ? "5s" : "15s", "timeout",
+				 is_http ? "4s" : "8s", "retries", 2, "first_wait", "90s",
+				 "restarts", needs_limit ? json_integer(1) : NULL,
+				 "progress_timeout", watches_unit ? progress : NULL);
 
-	if (r < 0 || !has_unit || is_clone)
-		return r;
-	(void)snprintf(added.name, sizeof added.name, "%s", name);
-	return settings_write(edit, (struct settings_target){CONFIG_MONITOR, &added},
-			      "progress_timeout",
-			      has_storage(edit->config, service->group) ? "10m" : "1m");
+	return settings_check_edit(
+		edit, config_editor_add(&edit->text,
+					(struct config_place){.section = CONFIG_MONITOR}, keys));
 }
 
 /* The keys that all monitors have stay, and so do a URL's `host` and a program's `user`. */
@@ -219,9 +218,7 @@ static int set_check(struct settings_edit *edit, const char *value)
 				       "set %s",
 				       edit->object.service.name, old->name);
 	if (!value || strcmp(value, "none") == 0)
-		return old ? settings_take_text(edit,
-						config_text_remove_entry(edit->text, NULL,
-									 "monitors", old->name))
+		return old ? settings_remove(edit, (struct settings_target){CONFIG_MONITOR, old})
 			   : 0;
 	r = parse_check(edit, value, old, &check);
 	if (r < 0)
@@ -244,6 +241,7 @@ static int set_check(struct settings_edit *edit, const char *value)
 
 const struct settings_shortcut settings_check_key = {
 	.name = "check",
+	.section = CONFIG_GROUP,
 	.expects = CHECK_FORMS,
 	.help = "The health check: a URL, a protocol, tcp:PORT, a program or none.",
 	.creates_objects = true,

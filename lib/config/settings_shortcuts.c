@@ -2,7 +2,6 @@
 /* The keys `ban`, `together` and `apart` of a service, which stand for placement rules. */
 #include "lib/config/settings.h"
 
-#include "lib/util/confwrite.h"
 #include "include/config_node_names.h"
 #include "lib/util/distance.h"
 
@@ -17,9 +16,10 @@ static bool can_host(const struct node_config *node)
 	return !node->witness && !node->removed;
 }
 
-static void get_ban(const struct config *config, const struct config_service *service,
+static void get_ban(const struct config *config, const struct settings_object *object,
 		    struct settings_list *ret)
 {
+	const struct config_service *service = &object->service;
 	node_mask listed = group_node_mask(&config->groups[service->group]);
 
 	for (uint8_t n = 0; n < config->n_nodes; n++)
@@ -51,7 +51,18 @@ static int resolve_node_names(struct settings_edit *edit, struct settings_list *
 	return 0;
 }
 
-/* The remaining nodes keep their order, and a node whose ban ends comes last. */
+static bool also_sets_nodes(const struct settings_edit *edit)
+{
+	for (size_t i = 0; i < edit->change->n; i++)
+		if (strcmp(edit->change->assignments[i].key, "nodes") == 0)
+			return true;
+	return false;
+}
+
+/*
+ * The remaining nodes keep their order, and a node whose ban ends comes last. A node that the same
+ * change has left out of `nodes` stays out.
+ */
 static int set_ban(struct settings_edit *edit, const char *value)
 {
 	const struct config *config = edit->config;
@@ -67,7 +78,7 @@ static int set_ban(struct settings_edit *edit, const char *value)
 	for (uint8_t i = 0; i < group->n_nodes; i++)
 		if (!settings_list_has(&banned, config->nodes[group->nodes[i]].name))
 			settings_list_add(&nodes, config->nodes[group->nodes[i]].name);
-	for (uint8_t n = 0; n < config->n_nodes; n++)
+	for (uint8_t n = 0; !also_sets_nodes(edit) && n < config->n_nodes; n++)
 		if (can_host(&config->nodes[n]) &&
 		    !settings_list_has(&banned, config->nodes[n].name))
 			settings_list_add(&nodes, config->nodes[n].name);
@@ -80,6 +91,7 @@ static int set_ban(struct settings_edit *edit, const char *value)
 }
 
 static const struct settings_shortcut ban = {.name = "ban",
+					     .section = CONFIG_GROUP,
 					     .expects = "nodes that must not run it",
 					     .help = "Nodes that must not run the service.",
 					     .set = set_ban,
@@ -128,9 +140,10 @@ static int parse_other_groups(struct settings_edit *edit, const char *value,
 
 /* ---- together ---- */
 
-static void get_together(const struct config *config, const struct config_service *service,
+static void get_together(const struct config *config, const struct settings_object *object,
 			 struct settings_list *ret)
 {
+	const struct config_service *service = &object->service;
 	const struct group_config *group = &config->groups[service->group];
 
 	for (uint8_t i = 0; group->start_same_node && i < group->n_start_after; i++)
@@ -158,7 +171,9 @@ static int set_together(struct settings_edit *edit, const char *value)
 				"start_after",
 				group->name, earlier, group->name);
 	}
-	r = settings_list_write(edit, edit->object.target, "start_after", &leaders);
+	/* Root may have set the order, so the role ends only the colocation. */
+	if (leaders.n > 0 || !edit->is_delegated)
+		r = settings_list_write(edit, edit->object.target, "start_after", &leaders);
 	if (r < 0)
 		return r;
 	return settings_write(edit, edit->object.target, "start_after_same_node",
@@ -167,6 +182,7 @@ static int set_together(struct settings_edit *edit, const char *value)
 
 static const struct settings_shortcut together = {
 	.name = "together",
+	.section = CONFIG_GROUP,
 	.expects = "services on whose node it runs, and after which it starts",
 	.help = "Services on whose node this one runs, and after which it starts.",
 	.set = set_together,
@@ -182,9 +198,11 @@ static void add_other_members(const struct config *config, const struct exclusio
 			settings_list_add(list, config->groups[g].name);
 }
 
-static void get_apart(const struct config *config, const struct config_service *service,
+static void get_apart(const struct config *config, const struct settings_object *object,
 		      struct settings_list *ret)
 {
+	const struct config_service *service = &object->service;
+
 	for (uint8_t i = 0; i < config->n_exclusions; i++)
 		add_other_members(config, &config->exclusions[i], service->group, ret);
 }
@@ -209,8 +227,7 @@ static int review_exclusion(struct settings_edit *edit, const struct exclusion_c
 				       "with: holdfast set %s groups=LIST",
 				       rule->name, rule->name);
 	if (others.n == 1)
-		return settings_take_text(
-			edit, config_text_remove_entry(edit->text, NULL, "exclusions", rule->name));
+		return settings_remove(edit, (struct settings_target){CONFIG_EXCLUSION, rule});
 	return settings_list_write(edit, (struct settings_target){CONFIG_EXCLUSION, rule}, "groups",
 				   &others);
 }
@@ -218,16 +235,16 @@ static int review_exclusion(struct settings_edit *edit, const struct exclusion_c
 /* `number` is that of the previous new rule, or 0. */
 static int add_exclusion(struct settings_edit *edit, const char *other, unsigned int *number)
 {
-	_cleanup_free_ char *entry = NULL;
 	char name[NAME_SIZE];
 
 	do
 		(void)snprintf(name, sizeof name, "apart%u", ++*number);
 	while (config_find_object(edit->config, CONFIG_EXCLUSION, name) >= 0);
-	entry = confwrite_format("{ name = \"%s\"; groups = [ \"%s\", \"%s\" ]; }", name,
-				 settings_get_name(edit->object.target), other);
-	return settings_take_text(
-		edit, entry ? config_text_add_entry(edit->text, NULL, "exclusions", entry) : NULL);
+	return settings_check_edit(
+		edit,
+		config_editor_add(&edit->text, (struct config_place){.section = CONFIG_EXCLUSION},
+				  json_pack("{s:s, s:[s, s]}", "name", name, "groups",
+					    settings_get_name(edit->object.target), other)));
 }
 
 static int set_apart(struct settings_edit *edit, const char *value)
@@ -246,10 +263,12 @@ static int set_apart(struct settings_edit *edit, const char *value)
 
 static const struct settings_shortcut apart = {
 	.name = "apart",
+	.section = CONFIG_GROUP,
 	.expects = "services with which it shares a node only if no other is left",
 	.help = "Services with which this one shares a node only if no other is left.",
 	.set = set_apart,
 	.get = get_apart};
 
 const struct settings_shortcut *const settings_shortcuts[] = {
-	&settings_address_key, &settings_check_key, &ban, &together, &apart, NULL};
+	&settings_address_key, &settings_check_key,	   &ban, &together, &apart,
+	&settings_levels_key,  &settings_fenced_nodes_key, NULL};

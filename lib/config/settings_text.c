@@ -1,14 +1,14 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Converts values between the form of the command line and the syntax of the file. */
+/* Converts between values as people type them and the typed values of the editor. */
 #include "lib/config/settings.h"
 
 #include "include/config_node_names.h"
 #include "lib/config/spelling.h"
-#include "lib/util/conftext.h"
+#include "lib/config/syntax.h"
 #include "lib/util/hostname.h"
 #include "lib/util/parse.h"
+#include "lib/util/words.h"
 
-#include <ctype.h>
 #include <errno.h>
 #include <stdarg.h>
 #include <string.h>
@@ -25,22 +25,36 @@ int settings_set_error(struct config_settings_error *error, const char *name, co
 	return -EINVAL;
 }
 
-int settings_take_text(struct settings_edit *edit, char *text)
+int settings_check_edit(struct settings_edit *edit, int r)
 {
-	if (!text)
+	if (r == -ENOENT)
 		return settings_refuse(edit, "its entry was not found in the configuration file. "
 					     "Use: holdfast config edit");
-	free(edit->text);
-	edit->text = text;
-	return 0;
+	return r < 0 ? settings_refuse(edit, "out of memory") : 0;
 }
 
 const char *settings_get_name(struct settings_target target)
 {
-	if (target.section == CONFIG_FENCING)
-		return "fencing";
 	/* Each object in a list begins with its name. */
-	return target.section == CONFIG_CLUSTER ? "cluster" : target.object;
+	return config_section_is_list(target.section) ? target.object
+						      : config_section_to_string(target.section);
+}
+
+struct config_place settings_get_place(const struct settings_edit *edit,
+				       struct settings_target target)
+{
+	const struct resource_config *resource = target.object;
+
+	return (struct config_place){target.section, settings_get_name(target),
+				     target.section == CONFIG_RESOURCE
+					     ? edit->config->groups[resource->group].name
+					     : NULL};
+}
+
+int settings_remove(struct settings_edit *edit, struct settings_target target)
+{
+	return settings_check_edit(
+		edit, config_editor_remove(&edit->text, settings_get_place(edit, target)));
 }
 
 /* ---- lists ---- */
@@ -125,87 +139,95 @@ static const char *spell_word(const struct config *config, const struct config_t
 	return buffer;
 }
 
-static int print_list(struct settings_edit *edit, const struct config_key *key, const char *value,
-		      FILE *out)
+static enum words_style get_style(const struct config_type *type)
 {
-	_cleanup_list_ struct settings_list list = {};
-	int r = settings_list_parse(edit, value, key->type == &config_type_command ? " " : ",",
-				    &list);
+	return type == &config_type_command ? WORDS_COMMAND : WORDS_LIST;
+}
 
-	if (r < 0)
-		return r;
-	(void)fputc('[', out);
-	for (size_t i = 0; i < list.n; i++) {
-		const char *word = list.words[i] + strspn(list.words[i], " ");
-		char spelling[CONFIG_SPELLING_SIZE];
+/* A key such as `parameters` takes a list of NAME=VALUE. */
+static int add_word(struct settings_edit *edit, const struct config_key *key, const char *word,
+		    json_t *to)
+{
+	char spelling[CONFIG_SPELLING_SIZE];
+	const char *equals = strchr(word, '=');
+	_cleanup_free_ char *name = equals ? strndup(word, (size_t)(equals - word)) : NULL;
 
-		(void)fputs(i ? ", " : " ", out);
-		config_print_quoted(spell_word(edit->config, key->type, word, spelling), out);
+	if (json_is_array(to)) {
+		if (key->type != &config_type_command)
+			word = spell_word(edit->config, key->type, word, spelling);
+		return settings_check_edit(edit, json_array_append_new(to, json_string(word)));
 	}
-	(void)fputs(" ]", out);
+	if (!name || !settings_is_member_name(name))
+		return settings_refuse(edit, "%s has keys of its own. Set one with %s.NAME=VALUE",
+				       key->name, key->name);
+	return settings_check_edit(edit, json_object_set_new(to, name, json_string(equals + 1)));
+}
+
+static int parse_words(struct settings_edit *edit, const struct config_key *key, const char *typed,
+		       json_t **ret)
+{
+	json_auto_t *value = key->type->kinds & KIND_LIST ? json_array() : json_object();
+	_cleanup_free_ char *buffer = strdup(typed);
+	char *rest = buffer;
+	const char *word;
+	int r;
+
+	if (!buffer || !value)
+		return settings_refuse(edit, "out of memory");
+	while ((r = words_take(&rest, get_style(key->type), &word)) > 0)
+		if (add_word(edit, key, word, value) < 0)
+			return -EINVAL;
+	if (r < 0)
+		return settings_refuse(edit, "a quotation in the value of %s is not closed",
+				       key->name);
+	*ret = TAKE_PTR(value);
 	return 0;
 }
 
 /* Nodes of an older version must be able to read the result, so it has the usual spelling. */
-static int print_value(struct settings_edit *edit, const struct config_key *key, const char *typed,
-		       FILE *out)
+int settings_parse_value(struct settings_edit *edit, const struct config_key *key,
+			 const char *typed, json_t **ret)
 {
 	char spelling[CONFIG_SPELLING_SIZE];
 	const char *value = config_spell_value(key->type, typed, spelling);
 	unsigned int kinds = key->type->kinds;
-	bool is_number = *value && !value[strspn(value, "0123456789")];
 
-	if ((kinds & KIND_BOOL && parse_boolean(value) >= 0) || (kinds & KIND_NUMBER && is_number))
-		(void)fputs(value, out);
-	else if (kinds & KIND_LIST)
-		return print_list(edit, key, value, out);
+	if (kinds & KIND_BOOL && parse_boolean(value) >= 0)
+		*ret = json_boolean(parse_boolean(value));
+	else if (kinds & KIND_NUMBER && *value && !value[strspn(value, "0123456789")])
+		*ret = json_integer(strtoll(value, NULL, 10));
+	else if (kinds & (KIND_LIST | KIND_GROUP))
+		return parse_words(edit, key, value, ret);
 	else if (kinds & KIND_STRING)
-		config_print_quoted(value, out);
-	else if (kinds & KIND_GROUP)
-		return settings_refuse(edit, "%s has keys of its own. Set one with %s.NAME=VALUE",
-				       key->name, key->name);
+		*ret = json_string(value);
 	else
 		return settings_refuse(edit, "%s must be %s", key->name,
 				       kinds & KIND_BOOL ? "true or false" : "a number");
-	return 0;
-}
-
-static int write_text(struct settings_edit *edit, struct settings_target target, const char *key,
-		      const char *value)
-{
-	struct config_text_place place = {.section = target.section,
-					  .name = settings_get_name(target)};
-
-	if (target.section == CONFIG_RESOURCE) {
-		const struct resource_config *resource = target.object;
-
-		place.group = edit->config->groups[resource->group].name;
-	}
-	return settings_take_text(edit, config_text_set_key(edit->text, &place, key, value));
+	return *ret ? 0 : settings_refuse(edit, "out of memory");
 }
 
 int settings_write_key(struct settings_edit *edit, struct settings_target target,
 		       const struct config_key *key, const char *value)
 {
-	_cleanup_free_ char *text = NULL;
-	size_t size;
-	FILE *out;
-	int r;
+	const struct config_place place = settings_get_place(edit, target);
+	json_auto_t *parsed = NULL;
+	int r = value ? settings_parse_value(edit, key, value, &parsed) : 0;
 
-	if (key->alias) {
-		r = write_text(edit, target, key->alias, NULL);
-		if (r < 0)
-			return r;
-	}
-	if (!value)
-		return write_text(edit, target, key->name, NULL);
-	out = open_memstream(&text, &size);
-	if (!out)
-		return settings_refuse(edit, "out of memory");
-	r = print_value(edit, key, value, out);
-	if (fclose(out) != 0)
-		return settings_refuse(edit, "out of memory");
-	return r < 0 ? r : write_text(edit, target, key->name, text);
+	if (r < 0)
+		return r;
+	if (key->alias)
+		r = config_editor_set(&edit->text, place, key->alias, NULL);
+	if (r >= 0)
+		r = config_editor_set(&edit->text, place, key->name, TAKE_PTR(parsed));
+	return settings_check_edit(edit, r);
+}
+
+bool settings_is_member_name(const char *name)
+{
+	static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+				      "0123456789_-";
+
+	return *name && !name[strspn(name, allowed)];
 }
 
 int settings_write(struct settings_edit *edit, struct settings_target target, const char *key,
@@ -222,35 +244,52 @@ int settings_write(struct settings_edit *edit, struct settings_target target, co
 
 /* ---- from the file to the command line ---- */
 
-/* Prints the strings and other values in `text`, without their quotes and brackets. */
-static void print_plain(const char *text, char separator, FILE *out)
+static void print_members(const json_t *object, FILE *out)
 {
-	for (const char *at = text, *end; *at && (end = conftext_token_end(at)); at = end) {
-		if (*at == '"')
-			(void)fwrite(at + 1, 1, (size_t)(end - at - 2), out);
-		else if (*at == ',' || (*at == ';' && strchr(end, '=')))
-			(void)fputc(separator, out);
-		else if (!isspace((unsigned char)*at) && !strchr("[]{}();", *at))
-			(void)fwrite(at, 1, (size_t)(end - at), out);
+	const json_t *member;
+	const char *name;
+	size_t n = 0;
+
+	json_object_foreach ((json_t *)(uintptr_t)object, name, member) {
+		json_auto_t *word = json_sprintf("%s=%s", name, json_string_value(member) ?: "");
+
+		words_print(out, WORDS_LIST, json_string_value(word) ?: "", n++ == 0);
 	}
 }
 
+char *settings_format_json(const struct config_type *type, const json_t *value)
+{
+	_cleanup_free_ char *text = NULL;
+	size_t size;
+	FILE *out = open_memstream(&text, &size);
+
+	if (!out)
+		return NULL;
+	for (size_t i = 0; i < json_array_size(value); i++)
+		words_print(out, get_style(type), json_string_value(json_array_get(value, i)) ?: "",
+			    i == 0);
+	print_members(value, out);
+	if (json_is_string(value))
+		(void)fputs(json_string_value(value), out);
+	else if (json_is_integer(value) || json_is_boolean(value))
+		(void)json_dumpf(value, out, JSON_ENCODE_ANY);
+	return fclose(out) == 0 ? TAKE_PTR(text) : NULL;
+}
+
+/* The printer knows the defaults and the derived values, which the text lacks. */
 char *settings_format_value(const struct config *config, struct settings_target target,
 			    const struct config_key *key)
 {
-	_cleanup_free_ char *printed = NULL, *plain = NULL;
+	_cleanup_free_ char *printed = NULL;
 	size_t size;
 	struct config_printer printer = {.config = config, .out = open_memstream(&printed, &size)};
-	FILE *out;
+	json_auto_t *value = NULL;
 
 	if (!printer.out)
 		return NULL;
 	config_print_key(&printer, key, target.object, -1);
 	if (fclose(printer.out) != 0)
 		return NULL;
-	out = open_memstream(&plain, &size);
-	if (!out)
-		return NULL;
-	print_plain(printed, key->type == &config_type_command ? ' ' : ',', out);
-	return fclose(out) == 0 ? TAKE_PTR(plain) : NULL;
+	value = config_syntax_parse(printed, size);
+	return settings_format_json(key->type, value);
 }

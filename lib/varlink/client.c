@@ -157,6 +157,7 @@ static bool is_allowed_in_dry_run(const char *method, const json_t *parameters)
 	} queries[] = {
 		{.method = "GetStatus"},
 		{.method = "GetConfig"},
+		{.method = "GetConfigVersion"},
 		{.method = "GetPrediction"},
 		{.method = "ConfigGet"},
 		{.method = "ConfigState"},
@@ -204,7 +205,8 @@ static bool is_allowed_in_dry_run(const char *method, const json_t *parameters)
  */
 static bool is_reply_written_back(const char *method)
 {
-	return strcmp(method, "ConfigGet") == 0 || strcmp(method, "UnitStep") == 0;
+	return strcmp(method, "ConfigGet") == 0 || strcmp(method, "GetConfigVersion") == 0 ||
+	       strcmp(method, "GetJournal") == 0 || strcmp(method, "UnitStep") == 0;
 }
 
 void varlink_set_audit_context(const char *user, const char *command)

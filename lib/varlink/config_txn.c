@@ -352,14 +352,20 @@ static void add_validation_problem(struct transaction *t, const struct txn_parti
 	const char *text = field_get_string(problem, "text");
 	json_int_t line = field_get_int(problem, "line");
 	bool warning = field_get_bool(problem, "warning");
-	const json_t *existing;
+	json_t *code = json_object_get(problem, "code"), *existing;
 
-	for (size_t i = 0; (existing = json_array_get(t->problems, i)); i++)
-		if (field_get_int(existing, "line") == line && field_equals(existing, "text", text))
-			return;
-	(void)json_array_append_new(t->problems,
-				    json_pack("{s:s, s:I, s:b, s:s}", "node", node->name, "line",
-					      line, "warning", warning, "text", text));
+	for (size_t i = 0; (existing = json_array_get(t->problems, i)); i++) {
+		if (field_get_int(existing, "line") != line ||
+		    !field_equals(existing, "text", text))
+			continue;
+		/* A node of version 0.11.0 sends no code. */
+		if (code)
+			(void)json_object_set(existing, "code", code);
+		return;
+	}
+	(void)json_array_append_new(t->problems, json_pack("{s:s, s:I, s:b, s:s, s:O*}", "node",
+							   node->name, "line", line, "warning",
+							   warning, "text", text, "code", code));
 	if (!warning && !*t->errmsg)
 		(void)set_txn_error(t, -EINVAL, "NotPrepared", "%s: %s", node->name, text);
 }
@@ -524,6 +530,7 @@ int config_txn_check(struct transaction *t)
 			return report_permission_denied(t, node);
 		ok = collect_prepare_result(t, node) && ok;
 	}
+	find_affected_running_groups(t);
 	t->error_id = "NotPrepared";
 	return ok ? 0 : -EINVAL;
 }

@@ -128,6 +128,7 @@ class SharedDisk(Gateway):
     def adapt(self, guide):
         guide.substitute('watchdog = true', f'watchdog = "{WATCHDOG}"')
         guide.substitute(' reservation = true;', '')
+        guide.substitute('; links = ', '; machine = "physical"; links = ')
         guide.substitute('files.service', f'{self.unit}.service')
 
     def follow_guide(self):

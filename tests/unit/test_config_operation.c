@@ -206,7 +206,7 @@ TEST(decisions_of_root_cannot_be_undone)
 	assert_true(needs_root("postfix", "apart", NULL));
 
 	edit_as_root("postfix", "start_after", "web");
-	assert_true(needs_root("postfix", "together", "nginx"));
+	assert_true(needs_root("postfix", "start_after", NULL));
 
 	edit_as_root("postfix", "check", "/bin/true");
 	assert_true(needs_root("postfix", "check", NULL));

@@ -220,3 +220,8 @@ TEST(long_durations_and_sizes_in_any_case)
 	assert_int_equal(bytes, 10ULL << 30);
 	assert_int_equal(parse_size("100Mb", &bytes), -EINVAL);
 }
+
+int main(void)
+{
+	return tests_run(scratch_new, scratch_remove);
+}

@@ -4,7 +4,6 @@
 #include "agent/daemon/api/config_restart.h"
 #include "agent/daemon/api/config_txn.h"
 #include "agent/daemon/fence/watchdog.h"
-#include "include/config_client.h"
 #include "include/config_key.h"
 #include "include/config_replicas.h"
 #include "include/config_tiebreakers.h"
@@ -61,6 +60,14 @@ bool config_proposal_is_agreed(const struct daemon_context *ctx, const struct co
 	       !info.config_replaced;
 }
 
+static void warn_of_unusable_address(const struct resource_config *resource, const char *reason,
+				     struct config_report *report)
+{
+	config_warning(report, CONFIG_RESOURCE, resource, "this node cannot use the new address %s",
+		       reason);
+	config_report_set_code(report, CONFIG_PROBLEM_UNUSABLE_ADDRESS);
+}
+
 /* A missing subnet is no error, because the network may be changed after the configuration. */
 static void check_fip_interface_exists(const struct config_txn *txn, const struct config *config,
 				       uint16_t index, struct config_report *report)
@@ -77,9 +84,7 @@ static void check_fip_interface_exists(const struct config_txn *txn, const struc
 				    r->name, r->fip->interface);
 	else if (!config_has_address(txn->ctx->config, r->fip) &&
 		 net_fip_locate(txn->net, r->fip, &location) == -ENODEV)
-		config_report_warning(report, r->line,
-				      "resource \"%s\": " CONFIG_WARNING_UNUSABLE_ADDRESS " %s",
-				      r->name, location.text);
+		warn_of_unusable_address(r, location.text, report);
 }
 
 /* Whether `config` enables the cluster's watchdog, and the nodes can still refuse it (W7). */
@@ -254,10 +259,13 @@ int config_proposal_submit(const struct config_txn *txn, const struct config_pro
 void config_proposal_warn_of_edits(const struct config_txn *txn, const struct config_proposal *p,
 				   struct config_report *report)
 {
-	if (txn->edited && txn->file_hash != p->config->hash)
-		config_report_warning(
-			report, 0, "%s " CONFIG_WARNING_MANUAL_EDITS "; they are being overwritten",
-			txn->path);
+	if (!txn->edited || txn->file_hash == p->config->hash)
+		return;
+	config_report_warning(report, 0,
+			      "%s has manual edits on this node that were never applied; they are "
+			      "being overwritten",
+			      txn->path);
+	config_report_set_code(report, CONFIG_PROBLEM_MANUAL_EDITS);
 }
 
 /* ---- replies ---- */
@@ -268,9 +276,10 @@ static json_t *append_problems_json(json_t *list, const struct config_report *re
 	for (size_t i = 0; i < report->n; i++) {
 		const struct config_problem *p = &report->problem[i];
 
-		(void)json_array_append_new(list, json_pack("{s:I, s:b, s:s}", "line",
+		(void)json_array_append_new(list, json_pack("{s:I, s:b, s:s, s:s*}", "line",
 							    (json_int_t)p->line, "warning",
-							    p->warning, "text", p->text));
+							    p->warning, "text", p->text, "code",
+							    config_problem_code_names[p->code]));
 	}
 	return list;
 }

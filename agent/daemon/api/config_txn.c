@@ -350,6 +350,8 @@ static int write_pending_config_file(struct config_txn *txn, uint64_t generation
 		return -EBUSY;
 	txn->install_wall_us = clock_wall_us();
 	txn->install_managed = false;
+	config_version_store(txn, txn->pending.text, generation, txn->pending.config->hash,
+			     txn->install_wall_us);
 	r = start_install_job(txn, txn->pending.text, generation, txn->pending.config->hash);
 	if (r < 0)
 		return r;
@@ -417,6 +419,7 @@ void config_txn_complete(struct config_txn *txn, ha_time now)
 	token_memory_update(&txn->tokens, txn->ctx->config, txn->files);
 	config_witness_recheck(txn);
 	write_active_config_file(txn, now);
+	config_version_store(txn, txn->text, generation, txn->ctx->config->hash, txn->wall_us);
 }
 
 void config_txn_retry_later(struct config_txn *txn, ha_time now, const char *errmsg)
@@ -669,6 +672,8 @@ int config_txn_new(const struct config_txn_params *config, char *text, struct co
 void config_txn_start(struct config_txn *txn)
 {
 	watch_config_file(txn);
+	config_version_store(txn, txn->text, txn->generation_max, txn->ctx->config->hash,
+			     txn->wall_us);
 	txn->file_check_at =
 		clock_boottime(); /* The daemon may not have started from the file (G38). */
 	if (txn->state == CONFIG_TXN_READY)
@@ -881,6 +886,14 @@ static void reject_prepare_call(struct varlink_call *call, int error)
 		api_reject_call(call, "failed", "%s", strerror(-error));
 }
 
+static void note_author(struct config_txn *txn, const struct varlink_call *call)
+{
+	txn->author.hash = txn->pending.config->hash;
+	(void)varlink_call_format_requester(call, txn->author.name);
+	(void)snprintf(txn->author.command, sizeof txn->author.command, "%s",
+		       varlink_call_command(call));
+}
+
 static void on_upload_validated(void *userdata, bool ok, const char *problems, size_t)
 {
 	struct api *api = userdata;
@@ -912,6 +925,7 @@ static void on_upload_validated(void *userdata, bool ok, const char *problems, s
 			config_proposal_warn_of_edits(api->config_txn, &api->config_txn->pending,
 						      report);
 		api->config_txn->discards_missed = c->discards_missed;
+		note_author(api->config_txn, call);
 		c->preparing = call;
 		json_decref(c->prepared);
 		c->prepared =

@@ -47,6 +47,12 @@ struct witness_copy_state {
 	uint64_t pause_us;
 };
 
+/* The client that has prepared the configuration `hash` on this node. */
+struct config_author {
+	uint64_t hash; /* 0: none */
+	char name[VARLINK_REQUESTER_SIZE], command[VARLINK_REQUESTER_SIZE];
+};
+
 struct config_txn {
 	struct daemon_context *ctx;
 	struct worker_client *files;
@@ -69,6 +75,7 @@ struct config_txn {
 	struct token_memory tokens;
 
 	/* Detection of manual edits. */
+	struct config_author author;
 	char *previous_text; /* the previously active text; NULL: unknown */
 	sd_event_source *watch;
 	ha_time file_check_at; /* when the file is read again */
@@ -214,5 +221,11 @@ void config_witness_on_reply(struct config_txn *txn, const struct hb_config_repl
 /* Returns the witness without the cluster key if its heartbeats arrive, or else NODE_NONE. */
 uint8_t config_witness_find_reachable(const struct config_txn *txn, ha_time now,
 				      struct core_peer_info *ret_info);
+
+/* ---- agent/daemon/api/config_version.c ---- */
+
+/* Adds a configuration that this node runs, or is about to run, to its history. */
+void config_version_store(struct config_txn *txn, const char *text, uint64_t generation,
+			  uint64_t hash, uint64_t wall_us);
 
 #endif

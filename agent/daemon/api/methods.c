@@ -128,6 +128,22 @@ static void method_log_message(struct varlink_call *call, json_t *parameters, vo
 	api->ctx->run_iteration(api->ctx);
 }
 
+static void method_operation_record(struct varlink_call *call, json_t *parameters, void *userdata)
+{
+	static const char *const states[] = {"running", "finished", "undone", "failed"};
+	struct api *api = userdata;
+	struct event event;
+	unsigned int i = 0;
+
+	while (i < 3 && !field_equals(parameters, "state", states[i]))
+		i++;
+	event = context_make_event(api->ctx, (enum event_id)(EVENT_OPERATION_RESUMED + i));
+	utf8_format(event.text, sizeof event.text, "%s", field_get_string(parameters, "text"));
+	api->ctx->log_event(api->ctx, &event);
+	varlink_reply(call, NULL);
+	api->ctx->run_iteration(api->ctx);
+}
+
 static void method_drill_record(struct varlink_call *call, json_t *parameters, void *userdata)
 {
 	struct api *api = userdata;
@@ -249,6 +265,12 @@ static const struct varlink_method methods[] = {
 	{METHOD("OperationPlan"), VARLINK_ACCESS_OPERATE, forward_job_request},
 	{METHOD("OperationStart"), VARLINK_ACCESS_OPERATE, forward_job_request},
 	{METHOD("OperationGet"), VARLINK_ACCESS_VIEW, forward_short_query},
+	{METHOD("OperationRecord"), VARLINK_ACCESS_ADMIN, method_operation_record},
+	{METHOD("JournalPut"), VARLINK_ACCESS_ADMIN, forward_short_query},
+	{METHOD("GetJournal"), VARLINK_ACCESS_ADMIN, forward_short_query},
+	{METHOD("SecretPut"), VARLINK_ACCESS_ADMIN, forward_short_query},
+	{METHOD("GetConfigLog"), VARLINK_ACCESS_VIEW, forward_long_query},
+	{METHOD("GetConfigVersion"), VARLINK_ACCESS_ADMIN, forward_short_query},
 	{METHOD("GetKeys"), VARLINK_ACCESS_VIEW, forward_long_query},
 	{METHOD("UnitList"), VARLINK_ACCESS_OPERATE, forward_long_query},
 	{METHOD("DrillRecord"), VARLINK_ACCESS_OPERATE, method_drill_record},
@@ -311,13 +333,14 @@ void api_log_command(const struct varlink_call *call)
 		 typed);
 }
 
-/* holdfast-ocf calls its methods every second, and UnitStep decides by its step. */
+/* holdfast-ocf and the runner call their methods all the time, and UnitStep decides by its step. */
 static void log_modifying_call(const struct varlink_call *call, const char *method, void *)
 {
 	const char *name = strrchr(method, '.');
 
 	name = name ? name + 1 : method;
-	if (strncmp(name, "Ocf", 3) != 0 && strcmp(name, "UnitStep") != 0)
+	if (strncmp(name, "Ocf", 3) != 0 && !strstr(name, "Journal") &&
+	    strcmp(name, "UnitStep") != 0)
 		api_log_command(call);
 }
 

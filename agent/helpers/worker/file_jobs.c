@@ -7,6 +7,7 @@
 
 #include "include/config_client.h"
 #include "include/config_values.h"
+#include "include/config_versions.h"
 #include "include/config_key.h"
 #include "include/config_tiebreakers.h"
 #include "include/disk_audit.h"
@@ -206,14 +207,15 @@ static void warn_if_change_reverted(const struct config *config,
 	}
 	if (back && to)
 		n = count_common_lines(to, back, &first);
-	if (n)
+	if (n) {
 		config_report_warning(
 			report, 0,
-			CONFIG_WARNING_REVERTS
-			" %s (%u differences, "
-			"such as: %.*s). If the file is outdated, start from the active "
-			"configuration: holdfast config export",
+			"the file reverts changes made by configuration %s (%u differences, such "
+			"as: %.*s). If the file is outdated, start from the active configuration: "
+			"holdfast config export",
 			history->generation, n, (int)strcspn(first, "\n"), first);
+		config_report_set_code(report, CONFIG_PROBLEM_REVERTS);
+	}
 	(void)config_free(active);
 	(void)config_free(previous);
 }
@@ -470,9 +472,19 @@ static int install_config_file(char *const *args, const char *text, bool managed
 	if (r < 0)
 		return reply_error("cannot write %s in %s: %s", CONFIG_APPLIED, args[0],
 				   strerror(-r));
-	r = config_replace_file(args[1], contents);
+	/* The backup is for the administrator's last change, which this one has not touched. */
+	r = managed ? config_rewrite_file(args[1], contents)
+		    : config_replace_file(args[1], contents);
 	return r < 0 ? reply_error("cannot write %s: %s", args[1], strerror(-r))
 		     : job_discard_pending(args, NULL);
+}
+
+static int job_store_version(char *const *args, char *text)
+{
+	int r = config_versions_add(args[0], text);
+
+	return r < 0 ? reply_error("cannot write in %s: %s", args[0], strerror(-r))
+		     : write_reply("", 0) < 0;
 }
 
 static int job_install_config(char *const *args, char *text)
@@ -577,6 +589,7 @@ int file_jobs_main(int argc, char **argv)
 	} verbs[] = {{"keep", 2, job_save_pending},
 		     {"forget", 1, job_discard_pending},
 		     {"install", 5, job_install_config},
+		     {"version", 1, job_store_version},
 		     {"hash", 1, job_hash_config_file},
 		     {"fetch", 3, job_fetch_config},
 		     {"missing", 0, job_find_missing_prereqs},

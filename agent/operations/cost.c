@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Says how many seconds a new protection adds to which fault. */
-#include "cli/tool/tools.h"
+#include "agent/operations/cost.h"
 
-#include "include/config.h"
 #include "lib/util/parse.h"
 
 #define NOTICEABLE_US (50 * USEC_PER_MSEC)

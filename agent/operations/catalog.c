@@ -1,0 +1,61 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* All planners, by the command that they serve, and all types of steps. */
+#include "agent/operations/internal.h"
+
+#include "agent/operations/settings/settings.h"
+
+#include <string.h>
+
+static const struct planner planners[] = {
+	{"address add", .plan = plan_address_add},
+	{"address remove", .plan = plan_address_remove},
+	{"address set", .plan = plan_object_set},
+	{"config apply", .plan = plan_config_apply, .replaces_file = true},
+	{"config edit", .plan = plan_config_apply, .replaces_file = true},
+	{"config revert", .plan = plan_config_revert},
+	{"fence add", .plan = plan_object_add},
+	{"fence remove", .plan = plan_object_remove},
+	{"fence set", .plan = plan_object_set},
+	{"group add", .plan = plan_object_add},
+	{"group remove", .plan = plan_object_remove},
+	{"group set", .plan = plan_object_set},
+	{"keys", .plan = plan_keys},
+	{"link add", .plan = plan_object_add},
+	{"link remove", .plan = plan_object_remove},
+	{"link set", .plan = plan_object_set},
+	{"monitor add", .plan = plan_object_add},
+	{"monitor remove", .plan = plan_object_remove},
+	{"monitor set", .plan = plan_object_set},
+	{"notify add", .plan = plan_notify},
+	{"notify remove", .plan = plan_notify},
+	{"notify set", .plan = plan_notify},
+	{"resource add", .plan = plan_object_add},
+	{"resource remove", .plan = plan_object_remove},
+	{"resource set", .plan = plan_object_set},
+	{"set", .plan = plan_object_set},
+	{"unset", .plan = plan_object_set},
+	{},
+};
+
+static const struct step_type *const steps[] = {
+	&step_commit,	     &step_no_return,	&step_store_password, &step_keep_serving,
+	&step_verify_groups, &step_move_groups, &step_report_groups,  NULL,
+};
+
+const struct planner *catalog_find_planner(const char *name)
+{
+	const struct planner *planner = planners;
+
+	while (planner->name && strcmp(planner->name, name) != 0)
+		planner++;
+	return planner->name ? planner : NULL;
+}
+
+const struct step_type *catalog_find_step(const char *name)
+{
+	const struct step_type *const *step = steps;
+
+	while (*step && strcmp((*step)->name, name) != 0)
+		step++;
+	return *step;
+}

@@ -1,0 +1,204 @@
+# SPDX-License-Identifier: GPL-3.0-or-later
+"""The runner of operations: objects without an editor, the history, and an end in any case."""
+import json
+import os
+import signal
+import subprocess
+import time
+from pathlib import Path
+
+import pytest
+
+from lib import BIN, VIP, Cluster, process_tree, sh
+
+pytestmark = pytest.mark.root
+OTHER = '10.90.0.101'
+ENDED = 'operation-finished', 'operation-undone', 'operation-failed'
+
+
+@pytest.fixture
+def c(use_cluster):
+    """Two nodes and a witness. The group `web` has an address and the service `app`."""
+    cluster = use_cluster(Cluster(3, links=2, witnesses=['n3'], keyless=True))
+    cluster.heartbeat = [0]
+    cluster.make_service()
+    cluster.groups = f'''( {{ name = "web"; nodes = [ "n1", "n2" ]; accept_split_brain_risk = true;
+  resources = ( {{ type = "fip"; name = "ip"; address = "{VIP}/24"; check = "100ms"; }},
+    {cluster.service('app', depends='ip')} ); }} )'''
+    cluster.up().wait_group('n2', 'web')
+    cluster.wait_forwarding()
+    return cluster
+
+
+def values(c, node, name):
+    keys = json.loads(c.cli(node, 'set', name, '--json').stdout)['keys']
+    return {key['key']: key['value'] for key in keys}
+
+
+def refusal(c, *words):
+    result = c.cli('n1', *words, check=False)
+    assert result.returncode, result.stdout
+    return result.stderr
+
+
+def log(c, node):
+    return json.loads(c.cli(node, 'config', 'log', '--json').stdout)['versions']
+
+
+def edit(c, script):
+    command = [f'{BIN}/holdfast', '--socket', c.socket('n1'), 'config', 'edit', '--yes']
+    return sh('env', f'VISUAL={script}', f'TMPDIR={c.dir}', *command, check=False)
+
+
+def test_objects_need_no_editor(c):
+    starts = c.told('app')
+    c.cli('n2', 'monitor', 'add', 'space', 'type=disk', 'path=/', 'limit=100%')
+    c.wait_monitor('n1', 'space', 'Normal')
+    assert 'fails on' in refusal(c, 'monitor', 'add', 'port', 'type=tcp', 'address=::1', 'port=9')
+    c.cli('n1', 'monitor', 'set', 'space', 'interval=5s')
+    assert values(c, 'n2', 'space')['interval'] == '5s'
+    assert 'path=' in complete(c, 'monitor add m type=disk pa')
+    assert complete(c, 'monitor add m type=di').split() == ['type=disk']
+
+    c.cli('n1', 'address', 'add', 'web', f'{OTHER}/24')
+    assert 'already' in refusal(c, 'address', 'add', 'web', OTHER)
+    c.run_in('c', 'ping', '-c1', '-W5', OTHER)
+    c.cli('n2', 'address', 'remove', OTHER, '--yes')
+    assert values(c, 'n1', 'web')['address'] == f'{VIP}/24'
+
+    told = Path(c.dir, 'told')
+    c.cli('n1', 'notify', 'add', 'web', '--', '/bin/sh', '-c', f'echo "it moved" >>{told}')
+    assert c.told('app') == starts
+    c.cli('n1', 'group', 'move', 'web', '--wait')
+    c.wait('the notification', lambda: told.exists() and 'it moved' in told.read_text())
+    c.cli('n1', 'notify', 'remove', 'web')
+    c.cli('n1', 'monitor', 'remove', 'space')
+    assert not c.status('n2')['monitors'] and not values(c, 'n2', 'web')['notify']
+
+
+def complete(c, line):
+    command = [f'{BIN}/holdfast', '__complete', *line.split()]
+    return sh('env', f'HOLDFAST_SOCKET={c.socket("n1")}', *command).stdout
+
+
+def test_history_tells_who_changed_what_and_revives_no_token(c):
+    c.cli('n1', 'token', 'create', 'old')
+    c.cli('n2', 'set', 'web', 'restarts=3')
+    wanted = log(c, 'n1')[0]
+    assert wanted['command'] == 'set web' and 'root' in wanted['author']
+    assert wanted['differences'] == ['group web: restarts: 3 added']
+
+    c.power_off('n2')
+    c.wait_group('n1', 'web', current=['n1'])
+    c.wait_members('n1', ['n1', 'n3'])
+    c.cli('n1', 'set', 'web', 'restarts=4', 'comment=away')
+    c.cli('n1', 'token', 'revoke', 'old')
+    c.boot('n2')
+    c.wait_agreed()
+    c.wait_forwarding()
+    commands = [version['command'] for version in log(c, 'n2')]
+    assert commands == ['token revoke old', 'set web', 'set web', 'token create old', None]
+    assert 'restarts: 3 -> 4' in c.cli('n2', 'config', 'log').stdout
+
+    assert 'no reachable node has' in refusal(c, 'config', 'revert', '99', '--yes')
+    c.cli('n2', 'config', 'revert', str(wanted['version']), '--yes')
+    assert (values(c, 'n1', 'web')['restarts'], values(c, 'n1', 'web')['comment']) == ('3', '')
+    assert 'old' not in c.cli('n1', 'token', 'list').stdout
+
+
+def test_no_text_of_an_edit_is_dropped(c):
+    c.cli('n1', 'set', 'web', 'restarts=3')
+    previous = Path(c.dir, 'n1/conf.previous')
+    c.wait('the backup', previous.exists)
+    before = previous.read_text()
+    c.cli('n1', 'token', 'create', 'ci')
+    c.wait('the file', lambda: 'tokens' in Path(c.dir, 'n1/conf').read_text())
+    assert previous.read_text() == before
+
+    monitor = 'monitors = ( { name = \\"space\\"; type = \\"disk\\"; path = \\"/\\"; } );'
+    assert edit(c, f'sed -i "\\$a {monitor}"').returncode == 0
+    assert [m['name'] for m in c.status('n2')['monitors']] == ['space']
+    result = edit(c, 'sed -i s/\\"view\\"/\\"configure\\"/')
+    assert result.returncode == 1 and 'that Holdfast writes' in result.stderr
+
+
+# ---- An operation always ends ----
+
+
+def journals(c, node, state):
+    found = []
+    for path in Path(c.dir, node, 'state/operations').glob(f'*.{state}'):
+        try:
+            found.append(json.loads(path.read_text()))
+        except FileNotFoundError:
+            pass
+    return found
+
+
+def interrupt(c, words, record, victim):
+    """Runs a command on n1, and kills `victim` when the journal has its record number `record`.
+    Returns False if the command has ended before that."""
+    command = [f'{BIN}/holdfast', '--socket', c.socket('n1'), *words, '--yes']
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as client:
+        while not any(j['sequence'] >= record for j in journals(c, 'n2', 'open')):
+            if client.poll() is not None:
+                return False
+            time.sleep(0.001)
+        runners = [pid for pid in process_tree(client.pid) if pid != client.pid]
+        if victim == 'node':
+            for pid in runners:
+                os.kill(pid, signal.SIGSTOP)
+            c.power_off('n1')
+        for pid in [client.pid] if victim == 'client' else runners:
+            sh('kill', '-KILL', str(pid), check=False)
+    return True
+
+
+def wait_for_end(c, victim):
+    c.wait('the end', lambda: not journals(c, 'n2', 'open'), limit=120)
+    if victim == 'node':
+        c.wait_group('n2', 'web', current=['n2'])
+        c.boot('n1')
+    c.wait('the end on n1', lambda: not journals(c, 'n1', 'open'), limit=60)
+    c.wait_agreed()
+    c.wait_forwarding()
+    return c.wait_group('n1', 'web')['current']
+
+
+SLOW = pytest.mark.slow
+
+
+@pytest.mark.parametrize('victim', ['client', 'runner', pytest.param('node', marks=SLOW)])
+def test_interrupted_change_is_finished_or_undone(c, victim):
+    """The change restarts the group."""
+    for record in range(1, 10):
+        before = values(c, 'n1', 'web')
+        owner = c.wait_group('n1', 'web')['current']
+        address = f'10.90.0.{110 + record}/24'
+        if not interrupt(c, ['set', 'web', f'address={address}', 'comment=new'], record, victim):
+            break
+        wait_for_end(c, victim)
+        after = values(c, 'n1', 'web')
+        assert after == values(c, 'n2', 'web')
+        assert after in (before, {**before, 'address': address, 'comment': 'new'})
+        assert victim == 'node' or c.running('app') == [owner]
+    assert record > 2
+    assert not c.events('n2', 'operation-failed')
+    assert victim == 'client' or any(c.events('n2', name) for name in ENDED)
+
+
+def test_interrupted_change_makes_its_move(c):
+    owner = c.wait_group('n1', 'web')['current']
+    assert interrupt(c, ['set', 'web', f'ban={owner}'], 2, 'runner')
+    assert wait_for_end(c, 'runner') != owner
+
+
+@SLOW
+@pytest.mark.parametrize('victim', ['runner', 'node'])
+@pytest.mark.parametrize('record', range(1, 6))
+def test_interrupted_harmful_change_is_undone(c, victim, record):
+    before = values(c, 'n1', 'app')
+    assert interrupt(c, ['set', 'app', 'start=/bin/false'], record, victim)
+    wait_for_end(c, victim)
+    assert values(c, 'n1', 'app') == values(c, 'n2', 'app') == before
+    assert not c.events('n2', 'operation-failed')
