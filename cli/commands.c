@@ -123,6 +123,15 @@ static const struct cli_option maintenance_options[] = {
 	{0},
 };
 
+static const struct cli_option maintenance_on_options[] = {
+	{"node", 0, "NODE", "apply only to NODE and the groups that run on it"},
+	{"group", 0, "GROUP", "apply only to GROUP and the groups colocated with it"},
+	{"reason", 0, "TEXT", "why; the status shows it with your name"},
+	{"for", 0, "TIME", "end the mode automatically after TIME, such as 2h"},
+	WAIT_OPTIONS,
+	{0},
+};
+
 static const struct cli_option restart_options[] = {
 	{"wait", 0, NULL, "wait for the result (always enabled for a restart)"},
 	{"timeout", 0, "TIME", "time limit for the stop and for the start (default 5m each)"},
@@ -733,7 +742,7 @@ const struct cli_command cli_commands[] = {
 	 "Applies to the whole cluster, unless --node or --group is given. You can then stop and "
 	 "start the services by hand. Monitors keep reporting, and a node that loses quorum still "
 	 "stops its groups. Maintenance mode persists across reboots.",
-	 maintenance_options, cli_set_maintenance_mode, "MaintenanceOn"},
+	 maintenance_on_options, cli_set_maintenance_mode, "MaintenanceOn"},
 	{"maintenance off", "", 0, 0, "end maintenance mode",
 	 "Use the same --node or --group option as for 'maintenance on'.", maintenance_options,
 	 cli_set_maintenance_mode, "MaintenanceOff"},

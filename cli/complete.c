@@ -73,12 +73,18 @@ static void offer_objects(struct cli *cli, const char *prefix, const char *list)
 static void offer_fence_devices(struct cli *cli, const char *prefix)
 {
 	struct cli quiet = cli_copy_quiet(cli);
-	_cleanup_json_ json_t *reply = call_agent(
-		&quiet, "GetSettings", json_pack("{s:s}", "kind", "device"), QUERY_TIMEOUT_US);
-	const json_t *device;
+	_cleanup_json_ json_t *reply = call_agent(&quiet, "FenceStatus", NULL, QUERY_TIMEOUT_US);
+	const json_t *node, *level, *device;
 
-	field_each (device, reply, "objects")
-		offer(cli, prefix, field_get_string(device, "name"), NULL);
+	field_each (node, reply, "nodes")
+		field_each (level, node, "levels")
+			field_each (device, level, "devices") {
+				const char *use = field_get_string(device, "name");
+				char name[WORD_SIZE];
+
+				snprintf(name, sizeof name, "%.*s", (int)strcspn(use, ":"), use);
+				offer(cli, prefix, name, NULL);
+			}
 }
 
 /* Offers the values for a placeholder of the help, such as "[NODE]", "FILE..." or "on|off". */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The method GetAvailability, and the summary of the history that the status includes. */
 #include "agent/manager/history.h"
+#include "agent/manager/maintenance.h"
 
 #include "include/config_services.h"
 #include "include/resource_type.h"
@@ -262,6 +263,7 @@ json_t *handle_history_update(struct request_context *req)
 				      json_object_get(drills, query.group));
 	}
 	(void)save_json_without_sync(get_summary_path(req, path), summary);
+	maintenance_look_after(req);
 	return NULL;
 }
 

@@ -9,6 +9,8 @@
  * waits.
  */
 #include "agent/manager/command_result.h"
+#include "agent/manager/history.h"
+#include "agent/manager/maintenance.h"
 
 #include "include/resource_type.h"
 #include "lib/status/command.h"
@@ -781,12 +783,14 @@ static enum command_outcome evaluate_online_group(const struct request_context *
 						  const struct core_group_info *info, char *text)
 {
 	const char *group = req->config->groups[c->group].name;
+	char cause[COMMAND_TEXT_SIZE];
 
 	if (c->target != NODE_NONE && info->current != c->target &&
 	    node_mask_has(info->failed_on, c->target))
-		return outcome_with_text(text, OUTCOME_FAILED,
-					 "group %s failed on %s and is online on %s", group,
-					 node_name(req, c->target), node_name(req, info->current));
+		return outcome_with_text(
+			text, OUTCOME_FAILED, "group %s failed on %s and is online on %s: %s",
+			group, node_name(req, c->target), node_name(req, info->current),
+			events_describe_failed_start(req->events, group, cause, sizeof cause));
 	/*
 	 * The group runs on another node and is no longer moving to the requested node. The group
 	 * may have started on the requested node and moved away again between two polls (G21).
@@ -809,8 +813,11 @@ static enum command_outcome evaluate_online_group(const struct request_context *
 	    (info->failed_on || (c->target == NODE_NONE && info->desired.target == NODE_NONE)))
 		return outcome_with_text(
 			text, OUTCOME_FAILED,
-			"group %s did not start on another node and is online on %s again", group,
-			node_name(req, info->current));
+			"group %s did not start on another node and is online on %s again%s%s",
+			group, node_name(req, info->current), info->failed_on ? ": " : "",
+			info->failed_on ? events_describe_failed_start(req->events, group, cause,
+								       sizeof cause)
+					: "");
 	describe_group_state(req, c, info, text);
 	return OUTCOME_RUNNING;
 }
@@ -1482,9 +1489,12 @@ json_t *handle_idle_check(struct request_context *req)
 	if (has_stale_indexes(req))
 		fail_exit(reply_code_to_string(REPLY_BUSY),
 			  "the configuration has just changed. Try again");
-	if (command_is_in_progress(req->config, req->core, c, req->now))
+	if (param_optional_flag(req, "idle") &&
+	    command_is_in_progress(req->config, req->core, c, req->now))
 		fail_exit(reply_code_to_string(REPLY_BUSY), "%s: another operation is in progress",
 			  command_object_name(req->config, c));
+	if (command_begins_maintenance(c))
+		maintenance_note_command(req);
 	/*
 	 * Return the revision of the object's last command, so that the core can detect a command
 	 * that arrives after this check. A stopped cluster has no such revision.

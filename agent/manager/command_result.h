@@ -4,7 +4,7 @@
 
 #include "agent/manager/request.h"
 
-#define COMMAND_TEXT_SIZE 160
+#define COMMAND_TEXT_SIZE 256
 
 struct tracked_command {
 	struct command;

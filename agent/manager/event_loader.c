@@ -89,3 +89,18 @@ struct loaded_events *events_load(const struct event_ring *ring, uint64_t positi
 		.records = e->records, .originals = e->originals, .n = n, .names = &e->names};
 	return e;
 }
+
+const char *events_describe_failed_start(const struct event_ring *ring, const char *group,
+					 char *ret, size_t size)
+{
+	const struct loaded_events *events = events_load(ring, 0);
+	uint16_t index = events_find_object(events, NAMED_GROUP, group);
+
+	for (size_t i = events->source.n; i-- > 0;) {
+		const struct event *event = &events->records[i].event;
+
+		if (event->id == EVENT_RESOURCE_START_FAILED && event->group == index)
+			return event_format_message(event, &events->names, ret, size);
+	}
+	return "";
+}

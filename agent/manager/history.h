@@ -30,6 +30,9 @@ struct loaded_events {
 
 /* Loads the events from `position` on, or from the oldest one if that is later. */
 struct loaded_events *events_load(const struct event_ring *ring, uint64_t position);
+/* Returns the message of the group's latest failed start, or "". */
+const char *events_describe_failed_start(const struct event_ring *ring, const char *group,
+					 char *ret, size_t size);
 /* Returns the object's index in the loaded events, or UINT16_MAX if none of them mentions it. */
 uint16_t events_find_object(const struct loaded_events *events, enum event_name_kind kind,
 			    const char *name);

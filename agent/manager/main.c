@@ -5,6 +5,7 @@
  */
 #include "agent/manager/changes.h"
 #include "agent/manager/config_job.h"
+#include "agent/manager/maintenance.h"
 
 #include "lib/util/capability.h"
 #include "lib/util/file.h"
@@ -81,6 +82,7 @@ static const struct {
 	{"SecretPut", .handle = handle_secret_put},
 	{"GetConfigLog", .handle = handle_get_config_log},
 	{"GetConfigVersion", .handle = handle_get_config_version},
+	{"MaintenanceExchange", .handle = handle_maintenance_exchange},
 	{"GetKeys", .handle = handle_get_keys},
 	{"UnitList", .handle = handle_unit_list},
 	{"TokenCreate", .handle = handle_token_create},

@@ -11,10 +11,20 @@
 
 #define SUFFIX ".secret"
 
+/* Nodes may share the directory. */
+static bool has_secret(const char *path, const char *secret)
+{
+	char line[SECRET_SIZE];
+
+	return file_read_line(path, line, sizeof line) && strcmp(line, secret) == 0;
+}
+
 static int write_new_secret(const char *path, const char *secret)
 {
 	_cleanup_close_ int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 
+	if (fd < 0 && errno == EEXIST)
+		return has_secret(path, secret) ? 0 : -EEXIST;
 	if (fd < 0 || dprintf(fd, "%s\n", secret) < 0 || fsync(fd) < 0)
 		return -errno;
 	return file_sync_parent_dir(path);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Dates the problem records, and ends their grace periods (docs/design/problems.md). */
-#include "agent/manager/request.h"
+#include "agent/manager/maintenance.h"
 
 #include "lib/util/clock.h"
 
@@ -52,6 +52,15 @@ json_t *problems_update_start_times(const struct request_context *req,
 											 : old);
 }
 
+static json_t *find_maintenance_note(const struct request_context *req,
+				     const struct health_problem *p)
+{
+	if (p->code != PROBLEM_CLUSTER_MAINTENANCE && p->code != PROBLEM_NODE_MAINTENANCE &&
+	    p->code != PROBLEM_GROUP_MAINTENANCE)
+		return NULL;
+	return maintenance_find_note(req, health_problem_types[p->code].object, p->object);
+}
+
 json_t *problems_to_json(const struct request_context *req, const struct health_report *report)
 {
 	static const char *const severities[HEALTH_LEVEL_COUNT_] = {
@@ -70,18 +79,25 @@ json_t *problems_to_json(const struct request_context *req, const struct health_
 		uint64_t since = (boot_wall_us + (start ?: now)) / USEC_PER_SEC * USEC_PER_SEC;
 		/* Without a saved start, the grace period would never end. */
 		bool has_grace = start && health_is_planned(req->health, p);
-		bool planned = has_grace && now - start < grace_us;
+		json_auto_t *note = find_maintenance_note(req, p);
+		uint64_t end = (uint64_t)field_get_int(note, "until_wall_us");
+		/* Maintenance that was announced with an end is planned until then. */
+		uint64_t until = end > since + grace_us ? end : since + grace_us;
+		bool planned = has_grace && (now - start < grace_us || boot_wall_us + now < end);
 
 		(void)json_array_append_new(
 			list,
-			status_json(
-				problem, .code = type->code, .object_type = type->object,
-				.object = *p->object ? p->object : req->config->cluster_name,
-				.severity = severities[p->severity], .local = type->local,
-				.since_wall_us = since, .planned = planned,
-				.planned_until_wall_us = has_grace ? since + grace_us : STATUS_NONE,
-				.alert = p->severity > HEALTH_LIMITED && !planned,
-				.message = p->message, .remedy = *p->remedy ? p->remedy : NULL));
+			status_json(problem, .code = type->code, .object_type = type->object,
+				    .object = *p->object ? p->object : req->config->cluster_name,
+				    .severity = severities[p->severity], .local = type->local,
+				    .since_wall_us = since, .planned = planned,
+				    .planned_until_wall_us = has_grace ? until : STATUS_NONE,
+				    .author = json_string_value(json_object_get(note, "author")),
+				    .reason = json_string_value(json_object_get(note, "reason")),
+				    .until_wall_us = end ?: STATUS_NONE,
+				    .alert = p->severity > HEALTH_LIMITED && !planned,
+				    .message = p->message,
+				    .remedy = *p->remedy ? p->remedy : NULL));
 	}
 	return list;
 }

@@ -393,6 +393,15 @@ enum cli_exit cli_node_standby(struct cli *cli, const struct cli_args *args)
 	return cli_run_change_command(cli, &named);
 }
 
+static json_t *describe_maintenance(struct cli *cli, const struct cli_args *args)
+{
+	uint64_t us = cli_option_duration_us(cli, args, "for", 0);
+	const char *reason = cli_option_value(args, "reason");
+
+	return json_pack("{s:o*, s:o*}", "reason", reason ? status_string_to_json(reason) : NULL,
+			 "duration_us", us ? json_integer((json_int_t)us) : NULL);
+}
+
 enum cli_exit cli_set_maintenance_mode(struct cli *cli, const struct cli_args *args)
 {
 	const char *node = cli_option_value(args, "node"), *group = cli_option_value(args, "group");
@@ -415,7 +424,10 @@ enum cli_exit cli_set_maintenance_mode(struct cli *cli, const struct cli_args *a
 		 (const char *)args->userdata);
 	scoped.arg[0] = node ?: group;
 	scoped.userdata = &change;
-	return cli_run_change_command(cli, &scoped);
+	call_redirect_to_member(cli, cli->err);
+	return change_execute(
+		cli, &scoped,
+		cli_find_option(args->options, "--for") ? describe_maintenance(cli, args) : NULL);
 }
 
 /* ---- `holdfast timeouts`: a temporary multiplier for all timeouts ---- */

@@ -55,8 +55,9 @@ struct drill {
 	 */
 	struct varlink_client *client;
 	uint64_t outage_us;
-	uint64_t timeout_us; /* Time limit for each step of the drill. */
-	json_t *before;	     /* Cluster status before the drill. */
+	uint64_t timeout_us;   /* Time limit for each step of the drill. */
+	json_t *before;	       /* Cluster status before the drill. */
+	json_int_t last_event; /* The number of the last event before the fault. */
 	json_t *steps;
 	unsigned int n;
 	bool failed;
@@ -218,8 +219,39 @@ static bool predict_target_node(struct drill *d)
 	return !d->failed;
 }
 
+/* Names the other services of the group, and those of the groups that the same fault interrupts. */
+static void report_other_services(struct drill *d)
+{
+	struct cli quiet = cli_copy_quiet(d->cli);
+	const json_t *status = call_get_status_with_services(&quiet, CALL_TIMEOUT_US), *service;
+	const char *fault = drill_methods[d->method].fault;
+	char target[2 * sizeof d->from], names[512] = "";
+	const json_t *prediction;
+	size_t n = 0;
+
+	if (fault)
+		snprintf(target, sizeof target, "%s%s%s", d->monitor, *d->monitor ? "@" : "",
+			 d->from);
+	else
+		snprintf(target, sizeof target, "%s%s%s", d->group, *d->expected ? "@" : "",
+			 d->expected);
+	prediction = tool_simulate_fault(&quiet, fault ?: "move", target);
+	field_each (service, status, "services") {
+		const char *group = field_get_string(service, "group");
+
+		if (strcmp(group, d->group) != 0 &&
+		    !*field_get_string(field_find_by_name(prediction, "groups", group), "text"))
+			continue;
+		snprintf(names + strlen(names), sizeof names - strlen(names), "%s%s",
+			 n++ ? ", " : "", field_get_string(service, "name"));
+	}
+	if (n > 1)
+		report_drill_step(d, true, "these services will be interrupted", names);
+}
+
 static bool confirm_drill(struct drill *d)
 {
+	report_other_services(d);
 	d->failed |= confirm_unless_yes(
 			     d->cli, d->args,
 			     "The services of group %s on node %s will be interrupted. Continue",
@@ -317,6 +349,31 @@ static bool is_group_online_elsewhere(struct drill *d, const json_t *status)
 	return true;
 }
 
+/* Ends the drill if the cluster has given up a start on a node. A retry there may still succeed. */
+static bool has_start_failed(struct drill *d, const json_t *status)
+{
+	const json_t *failed_on =
+		field_get_array(field_find_by_name(status, "groups", d->group), "failed_on");
+	struct cli quiet = cli_copy_quiet(d->cli);
+	_cleanup_json_ json_t *reply = NULL;
+	const json_t *event;
+
+	if (json_array_size(failed_on) > 0)
+		reply = call_agent(&quiet, "GetEvents", json_pack("{s:I}", "since", d->last_event),
+				   CALL_TIMEOUT_US);
+	field_each (event, reply, "events") {
+		if (!field_equals(event, "name", "resource-start-failed") ||
+		    !field_equals(event, "group", d->group) ||
+		    field_equals(event, "origin", d->from) ||
+		    !string_array_contains(failed_on, field_get_string(event, "origin")))
+			continue;
+		report_drill_step(d, false, "the group started on another node",
+				  field_get_string(event, "message"));
+		return true;
+	}
+	return false;
+}
+
 /*
  * Polls until the group is online on another node, and estimates the outage. The outage starts at
  * the last poll that showed the group online on its old node, or at `requested_at` if no poll did.
@@ -333,6 +390,8 @@ static bool wait_for_failover(struct drill *d, ha_time requested_at)
 					  "run the drill on another node");
 			return false;
 		}
+		if (has_start_failed(d, status))
+			return false;
 		if (is_group_online_elsewhere(d, status)) {
 			d->outage_us = ha_time_since(clock_boottime(), last_good);
 			return true;
@@ -582,6 +641,14 @@ static void record_result(const struct drill *d)
 		wait_for_result_in_status(&quiet, d->group, previous);
 }
 
+static json_int_t query_last_event(struct cli *cli)
+{
+	_cleanup_json_ json_t *reply =
+		call_agent(cli, "GetEvents", json_pack("{s:i}", "limit", 1), CALL_TIMEOUT_US);
+
+	return field_get_int(json_array_get(field_get_array(reply, "events"), 0), "number");
+}
+
 static void run_drill_steps(struct drill *d)
 {
 	ha_time requested_at;
@@ -591,6 +658,7 @@ static void run_drill_steps(struct drill *d)
 	    (d->method == DRILL_MONITOR && !find_monitor_that_recovers_group(d)) ||
 	    !predict_target_node(d) || !confirm_drill(d))
 		return;
+	d->last_event = query_last_event(d->cli);
 	requested_at = clock_boottime();
 	has_begun = trigger_failover(d);
 	if (has_begun && wait_for_failover(d, requested_at))

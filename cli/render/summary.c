@@ -347,6 +347,24 @@ static void print_group_problems(const struct render *render, const json_t *stat
 	}
 }
 
+static void print_maintenance_notes(const struct render *render, const json_t *verdict)
+{
+	const json_t *problem;
+
+	field_each (problem, verdict, "problems") {
+		const char *reason = field_get_string(problem, "reason");
+		json_int_t until = field_get_int(problem, "until_wall_us");
+
+		if (!*field_get_string(problem, "author"))
+			continue;
+		text_printf(render->out, "  - maintenance of %s %s by %s%s%s%s%s\n",
+			    field_get_string(problem, "object_type"),
+			    field_get_string(problem, "object"),
+			    field_get_string(problem, "author"), until ? ", until " : "",
+			    until ? text_timestamp(until) : "", *reason ? ": " : "", reason);
+	}
+}
+
 void render_health_report(const struct render *render, const json_t *status)
 {
 	const json_t *health = field_get_object(status, "verdict");
@@ -354,6 +372,7 @@ void render_health_report(const struct render *render, const json_t *status)
 
 	print_health_line(render, field_get_string(health, "level"), text);
 	print_bulleted_messages(render, field_get_array(health, "reasons"), "-", text);
+	print_maintenance_notes(render, health);
 	print_bulleted_messages(render, field_get_array(status, "warnings"), "!", text);
 	print_group_problems(render, status);
 	print_members_line(render, status);

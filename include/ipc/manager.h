@@ -64,6 +64,12 @@ struct command {
 	bool submitted; /* the command reached the core; if false, holdfastd rejected it directly */
 };
 
+static inline bool command_begins_maintenance(const struct command *command)
+{
+	return command->kind == REQUEST_CLUSTER_SUSPEND || command->kind == REQUEST_NODE_SUSPEND ||
+	       command->kind == REQUEST_GROUP_SUSPEND;
+}
+
 struct manager_request {
 	char method[32]; /* such as "GetStatus"; lower-case names are internal */
 	uint8_t queue;

@@ -8,6 +8,7 @@
 //   note            an explanation that is shown before confirmation
 //   consent         the text of a checkbox that the user must select
 //   isDone(status)  tests for completion; without it, a command is complete once it is accepted
+//   failure(status) returns why the command has failed, or a false value
 import {h, span} from './dom.js';
 import {typeLabel} from './parts.js';
 import {canPredict, currentPrediction, stateOf, statusLabel} from './view.js';
@@ -31,10 +32,21 @@ function maintenanceCommand(kind, list, {name, maintenance}, note) {
 const groupCommands = (group, status) => [...group.managed === false ? [] : placementCommands(group, status),
 	maintenanceCommand('groups', 'groups', group, 'This group and its colocated groups will not be restarted, moved or failed over, even if their node fails.')];
 
+// A failure from before the command counts only once the group has begun to move.
+function watchStart({name, failed_on: before}, node) {
+	let hasBegun = !before?.includes(node);
+	return status => {
+		const group = named(status.groups, name), hasFailed = group?.failed_on?.includes(node);
+		hasBegun ||= !hasFailed || group.status.endsWith('Pending');
+		return hasBegun && hasFailed && `Failed, because the group did not start on ${node}. Its events have the cause.`;
+	};
+}
+
 function placementCommands({name, current, nodes}, status) {
 	const command = (verb, node, title, label, isDone) => ({title, label, path: path('groups', name, verb), body: node ? {target: node} : {},
 		command: `holdfast group ${verb} ${name} ${node}`.trim(),
-		scenario: {[verb]: node ? `${name}@${node}` : name}, isDone: s => isDone(named(s.groups, name))});
+		scenario: {[verb]: node ? `${name}@${node}` : name}, isDone: s => isDone(named(s.groups, name)),
+		failure: node && watchStart(named(status.groups, name), node)});
 	const isOn = node => group => group?.status === 'Online' && group.current === node;
 	const targets = upFor(status, nodes).filter(n => n !== current && takesGroups(named(status.nodes, n)));
 	if (!current)

@@ -81,9 +81,12 @@ const isShown = o => Date.now() < (o.ended ? o.ended + (o.error ? FOLLOWED_MS : 
 // Shows the progress of commands. The status may show completion before the command's reply
 // arrives.
 export function commandProgress({status}) {
-	for (const command of sentCommands)
-		if (!command.ended && status && command.isDone(status))
+	for (const command of status ? sentCommands.filter(o => !o.ended) : []) {
+		const isDone = command.isDone(status);
+		command.error = !isDone && command.failure && command.failure(status);
+		if (isDone || command.error)
 			command.ended = Date.now();
+	}
 	return h('div', {class: 'progress', role: 'status', 'aria-atomic': 'false', key: 'progress'}, sentCommands.filter(isShown).map(o => h('p', {key: o.began, 'aria-atomic': 'true'},
 		h('b', null, o.title), ': ', o.error ? o.error : o.ended ? `completed in ${span(o.ended - o.began)}` : 'in progress \u2026')));
 }

@@ -2,6 +2,7 @@
 """The runner of operations: objects without an editor, the history, and an end in any case."""
 import json
 import os
+import re
 import signal
 import subprocess
 import time
@@ -10,6 +11,8 @@ from pathlib import Path
 import pytest
 
 from lib import BIN, VIP, Cluster, process_tree, sh
+from power import PoweredCluster
+from test_member_change import FakeServiceManager, link_statuses, make_supervised_cluster
 
 pytestmark = pytest.mark.root
 OTHER = '10.90.0.101'
@@ -74,6 +77,70 @@ def test_objects_need_no_editor(c):
     c.cli('n1', 'notify', 'remove', 'web')
     c.cli('n1', 'monitor', 'remove', 'space')
     assert not c.status('n2')['monitors'] and not values(c, 'n2', 'web')['notify']
+
+
+@pytest.mark.slow
+def test_links_come_and_go_under_a_running_group(use_cluster):
+    c = use_cluster(make_supervised_cluster(3, links=2))
+    c.heartbeat = [0]
+    owner = c.up().wait_stable()
+    c.wait_forwarding()
+    with FakeServiceManager(c):
+        c.cli('n1', 'link', 'add', *(f'{n}={c.address(n, 1)}' for n in c.names), '--yes')
+        c.wait('two links', lambda: all(link_statuses(c, n) == ['Normal'] * 4 for n in c.names))
+        c.wait_stable()
+        c.wait_forwarding()
+        c.cli('n2', 'link', 'remove', c.address('n1', 0), '--yes')
+        c.wait('one link', lambda: all(link_statuses(c, n) == ['Normal'] * 2 for n in c.names))
+    assert values(c, 'n3', 'node:n1')['links'] == c.address('n1', 1)
+    assert c.address_owners() == [owner]
+
+
+def test_fence_device_gets_its_password_on_all_nodes(use_cluster):
+    c = use_cluster(PoweredCluster().up())
+    c.wait_stable()
+    c.wait_forwarding()
+    keys = [f'agent={BIN}/fence_holdfast_ipmi', 'ip=10.80.0.102', 'username=admin', 'cipher=3']
+    keys += ['workaround_flags=opensesspriv', 'nodes=n2']
+    c.cli('n2', 'fence', 'add', 'new', *keys, '--password-file', f'{c.dir}/bmc.secret', '--yes')
+    assert values(c, 'n1', 'n2')['fence'] == 'bmc-n2,new'
+    [secret] = Path(c.dir).glob('new-*.secret')
+    assert secret.stat().st_mode & 0o777 == 0o600
+    assert all('SecretPut' in Path(c.dir, f'{n}.log').read_text() for n in c.names)
+    assert 'new' in complete(c, 'fence remove n')
+    c.cli('n1', 'fence', 'remove', 'bmc-n2', '--yes')
+    assert 'new' in c.cli('n1', 'fence', 'test', 'n2').stdout
+
+
+def maintenance(c, node):
+    return [p for p in c.status(node)['verdict']['problems'] if p['code'].endswith('maintenance')]
+
+
+def test_maintenance_has_an_author_a_reason_and_an_end(c):
+    assert 'one line' in refusal(c, 'maintenance', 'on', '--reason', 'a\nb')
+    c.cli('n2', 'maintenance', 'on', '--group', 'web', '--reason', 'new "disk"', '--for', '1h')
+    [problem] = maintenance(c, 'n1')
+    assert (problem['author'], problem['reason']) == ('root', 'new "disk"')
+    assert 3500 < problem['until_wall_us'] / 1e6 - time.time() <= 3600
+    assert 'new "disk"' in c.cli('n1', 'status', check=False).stdout
+
+    c.cli('n1', 'maintenance', 'on', '--group', 'web', '--for', '2s')
+    c.wait('the end', lambda: not maintenance(c, 'n2'), limit=60)
+    assert 'its time is over' in c.cli('n2', 'events').stdout
+    c.cli('n1', 'maintenance', 'on', '--group', 'web')
+    assert [p['until_wall_us'] for p in maintenance(c, 'n2')] == [None]
+
+
+@pytest.mark.parametrize('words', ['group move web --wait', 'drill web --yes --force'])
+def test_failed_start_ends_a_move_or_a_drill_with_its_cause(c, words):
+    owner = c.wait_group('n1', 'web')['current']
+    other = 'n2' if owner == 'n1' else 'n1'
+    c.order('app', 'start', other)
+    result = c.cli('n1', *words.split(), check=False)
+    assert result.returncode == 1
+    assert re.search(r'app.*(exit|status)', result.stdout + result.stderr)
+    assert 'timed out' not in result.stdout + result.stderr
+    c.wait_group('n1', 'web', current=[owner])
 
 
 def complete(c, line):

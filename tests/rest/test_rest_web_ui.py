@@ -297,6 +297,17 @@ def check_group_restart(r, b):
     r.do('server1', 'group', 'start', 'failover2')
 
 
+def check_failed_move(r, b):
+    """A move whose start fails is shown as failed, although the group runs again."""
+    r.order('exec2', 'start', 'server1')
+    run_command(b, 'group', 'failover2', 'Move to server1')
+    b.see('.progress p:last-child', 'did not start on server1')
+    r.repair('exec2', 'start', 'server1')
+    r.settle_group('failover2')
+    r.do('server1', 'group', 'move', 'failover2', 'server1')
+    r.do('server1', 'group', 'move', 'failover2', 'server2')
+
+
 def check_standby_and_maintenance(r, b):
     """Only the affected nodes and groups are labelled, and no move to such a node is offered."""
     node, group = '.node h3:has-text("server3")', '[aria-label=Groups] li:has(h3)'
@@ -632,6 +643,7 @@ def test_web_ui(r):
             check_configuration_and_report,
             check_standby_and_maintenance,
             check_group_restart,
+            check_failed_move,
             check_rejected_command,
             check_node_loss,
             check_event_filters,

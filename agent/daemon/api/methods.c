@@ -209,6 +209,7 @@ static const struct varlink_method methods[] = {
 	{METHOD("NodeMaintenanceOff"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("GroupMaintenanceOn"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("GroupMaintenanceOff"), VARLINK_ACCESS_OPERATE, method_core_command},
+	{METHOD("MaintenanceExchange"), VARLINK_ACCESS_ADMIN, forward_short_query},
 	{METHOD("GroupClearLeak"), VARLINK_ACCESS_OPERATE, method_core_command},
 	{METHOD("RatioSet"), VARLINK_ACCESS_OPERATE, method_ratio_set},
 	{METHOD("RatioReset"), VARLINK_ACCESS_OPERATE, method_core_command},
@@ -339,7 +340,7 @@ static void log_modifying_call(const struct varlink_call *call, const char *meth
 	const char *name = strrchr(method, '.');
 
 	name = name ? name + 1 : method;
-	if (strncmp(name, "Ocf", 3) != 0 && !strstr(name, "Journal") &&
+	if (strncmp(name, "Ocf", 3) != 0 && !strstr(name, "Journal") && !strstr(name, "Exchange") &&
 	    strcmp(name, "UnitStep") != 0)
 		api_log_command(call);
 }
