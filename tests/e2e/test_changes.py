@@ -79,6 +79,21 @@ def test_objects_need_no_editor(c):
     assert not c.status('n2')['monitors'] and not values(c, 'n2', 'web')['notify']
 
 
+def test_group_is_built_and_removed_piece_by_piece(c):
+    c.cli('n1', 'group', 'add', 'more', 'nodes=n2,n1', 'accept_split_brain_risk=true', '--yes')
+    for name in 'first', 'second':
+        scripts = [f'{verb}={c.dir}/svc {name} {verb}' for verb in ('start', 'stop')]
+        c.cli('n1', 'resource', 'add', 'more', name, 'type=exec', *scripts, '--yes')
+        c.wait(name, lambda name=name: c.running(name) == ['n2'])
+    c.cli('n2', 'resource', 'set', 'second', 'depends=first', '--yes')
+    assert 'still needed' in refusal(c, 'resource', 'remove', 'first', '--yes')
+    c.cli('n2', 'resource', 'remove', 'second', '--yes')
+    assert (c.running('first'), c.running('second')) == (['n2'], [])
+    c.cli('n2', 'group', 'remove', 'more', '--yes')
+    assert not c.running('first')
+    assert len(c.told('app')) == 1
+
+
 @pytest.mark.slow
 def test_links_come_and_go_under_a_running_group(use_cluster):
     c = use_cluster(make_supervised_cluster(3, links=2))

@@ -61,9 +61,15 @@ EXCLUDED_COMMANDS = {
         'status, events, explain, availability, group list, resource list, monitor list, '
         'node list, service list, token list, '
         'fence status, fence history, timeouts show, config show, config check, config export, '
-        'config diff, backup, report, simulate, import, observe, version, help, group is-active'
+        'config diff, config log, backup, report, simulate, import, observe, version, help, '
+        'group is-active'
     ),
     'needs DRBD, which containers lack; see make soak T=volume and make soak T=commands': 'volume',
+    'is an edit, like set; see tests/e2e/test_changes.py': (
+        'address, notify, link, config revert, group add, group set, group remove, resource add, '
+        'resource set, resource remove, monitor add, monitor set, monitor remove, fence add, '
+        'fence set, fence remove'
+    ),
     'needs a service that escapes; see tests/e2e/test_leaks.py': 'group clear-leak',
     'needs files that differ; see tests/e2e/test_standby.py': 'service check, service sync',
     'is group restart or resource restart; see tests/e2e/test_settings.py': 'service restart',
