@@ -41,7 +41,12 @@ struct postgres_peer {
 	bool unusable;	     /* The peer's replica must be repaired before it can stream. */
 	bool out_of_service; /* The node is in standby or maintenance mode, and takes no groups. */
 	bool is_successor;   /* A failover could choose this peer, and it has disk space. */
+	/* Bit k: no heartbeats pass on the link of addresses[k], but they do on another one (U59). */
+	uint8_t dead_links;
 };
+
+/* Returns whether `address` is that of the peer on one of `links`, a set like `dead_links`. */
+bool postgres_is_on_links(const struct postgres_peer *peer, const char *address, uint8_t links);
 
 /*
  * An instruction that says what the local replica may do now. holdfastd sends it after connecting,
@@ -55,6 +60,7 @@ struct postgres_directive {
 	bool strict;	     /* Commits always need a standby. */
 	bool in_maintenance; /* Maintenance mode applies, so a stalled server is not killed. */
 	bool blocked; /* The lease filter blocks a primary, so no standby can stream (L41). */
+	bool clients_cut_off; /* Clients cannot reach the group on this node (G16). */
 	char peer[NAME_SIZE]; /* the peer to follow, if `follow` is set; otherwise any peer */
 	/* The addresses of the peer, best first, and of this node. Unused entries are "". */
 	char peer_addresses[LINKS_MAX][INET6_ADDRSTRLEN],

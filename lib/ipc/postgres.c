@@ -11,6 +11,14 @@
 #include <sys/stat.h>
 #include <sys/un.h>
 
+bool postgres_is_on_links(const struct postgres_peer *peer, const char *address, uint8_t links)
+{
+	for (size_t k = 0; *address && k < LINKS_MAX; k++)
+		if (links >> k & 1 && strcmp(peer->addresses[k], address) == 0)
+			return true;
+	return false;
+}
+
 /* ---- messages ---- */
 
 static json_t *addresses_to_json(const char addresses[LINKS_MAX][INET6_ADDRSTRLEN])
@@ -49,11 +57,12 @@ static json_t *peers_to_json(const struct postgres_directive *d)
 
 	for (const struct postgres_peer *p = d->peers; p < d->peers + d->n_peers; p++)
 		(void)json_array_append_new(
-			list, json_pack("{s:s, s:o, s:b, s:b, s:b, s:b, s:b}", "name", p->name,
-					"addresses", addresses_to_json(p->addresses), "member",
-					p->member, "in_record", p->in_record, "unusable",
-					p->unusable, "out_of_service", p->out_of_service,
-					"is_successor", p->is_successor));
+			list,
+			json_pack("{s:s, s:o, s:b, s:b, s:b, s:b, s:b, s:i}", "name", p->name,
+				  "addresses", addresses_to_json(p->addresses), "member", p->member,
+				  "in_record", p->in_record, "unusable", p->unusable,
+				  "out_of_service", p->out_of_service, "is_successor",
+				  p->is_successor, "dead_links", p->dead_links));
 	return list;
 }
 
@@ -75,6 +84,7 @@ static bool peers_from_json(const json_t *list, struct postgres_directive *ret)
 		peer->unusable = json_is_true(json_object_get(json, "unusable"));
 		peer->out_of_service = json_is_true(json_object_get(json, "out_of_service"));
 		peer->is_successor = json_is_true(json_object_get(json, "is_successor"));
+		peer->dead_links = (uint8_t)json_integer_value(json_object_get(json, "dead_links"));
 	}
 	return ret->n_peers > 0;
 }
@@ -83,7 +93,7 @@ json_t *postgres_directive_to_json(const struct postgres_directive *d)
 {
 	return json_pack(
 		"{s:s, s:o, s:o, s:s, s:I, s:b, s:b, s:b, s:I, s:b, s:b, s:I, s:o, s:b, s:I, s:b, "
-		"s:b, s:b, s:i}",
+		"s:b, s:b, s:i, s:b}",
 		"other", d->peer, "peer_addresses", addresses_to_json(d->peer_addresses),
 		"local_addresses", addresses_to_json(d->local_addresses), "secret", d->secret,
 		"timeout_ms", (json_int_t)d->timeout_ms, "member", d->peer_is_member, "follow",
@@ -91,7 +101,7 @@ json_t *postgres_directive_to_json(const struct postgres_directive *d)
 		d->newest_unknown, "recorded", d->recorded, "change", (json_int_t)d->change,
 		"peers", peers_to_json(d), "strict", d->strict, "number", (json_int_t)d->number,
 		"stays_online", d->stays_online, "in_maintenance", d->in_maintenance, "blocked",
-		d->blocked, "ratio", (int)d->ratio);
+		d->blocked, "ratio", (int)d->ratio, "clients_cut_off", d->clients_cut_off);
 }
 
 int postgres_directive_from_json(const json_t *json, struct postgres_directive *ret)
@@ -128,6 +138,7 @@ int postgres_directive_from_json(const json_t *json, struct postgres_directive *
 	l.stays_online = json_is_true(json_object_get(json, "stays_online"));
 	l.in_maintenance = json_is_true(json_object_get(json, "in_maintenance"));
 	l.blocked = json_is_true(json_object_get(json, "blocked"));
+	l.clients_cut_off = json_is_true(json_object_get(json, "clients_cut_off"));
 	l.strict = json_is_true(json_object_get(json, "strict"));
 	*ret = l;
 	return 0;

@@ -791,20 +791,15 @@ groups = {self.groups or self.default_groups()};
         for k in range(self.links) if link is None else [link]:
             self.port(node, k, True)
 
+    def set_forwarding(self, node, link, forwards):
+        """Makes a switch port forward or drop all frames. The node keeps its carrier."""
+        state = '3' if forwards else '0'
+        sh('bridge', '-n', self.ns('sw'), 'link', 'set', 'dev', f'p{node}-{link}', 'state', state)
+
     def block(self, node, blocked=True):
         """Makes the switch drop all frames to and from the node, which keeps its carrier."""
         for k in range(self.links):
-            sh(
-                'bridge',
-                '-n',
-                self.ns('sw'),
-                'link',
-                'set',
-                'dev',
-                f'p{node}-{k}',
-                'state',
-                '0' if blocked else '3',
-            )
+            self.set_forwarding(node, k, not blocked)
 
     def deafen(self, node, to=None):
         """Drops the heartbeats that `node` receives from `to`, or from all nodes if `to` is

@@ -2,13 +2,14 @@
 """Tests that a second link and fencing make no fault worse, and that a standby that has missed a
 change serves. The cluster is the README's, whose nodes have three networks.
 """
+import contextlib
 import json
 import time
 
 import pytest
 
 import ledger
-from lib import check_duration, report, sh
+from lib import check_duration, report
 from machines import CONFIG
 from postgres_cluster import postgres_version
 from readme_cluster import ReadmeCluster
@@ -19,7 +20,6 @@ ADDRESS, SECOND_ADDRESS = '10.0.0.100', '10.0.0.101'
 SERVER = 'ExecStart=/usr/bin/python3 -IS -m http.server --directory /usr/share 80'
 ASK = 'curl -sf -o /dev/null --max-time 0.1 http://{}/'
 DEAD_PORT_EXTRA_MS = 1000
-REPLICATION_TIMEOUT_MS = 10000  # wal_sender_timeout; see the limit of rule A28
 
 
 class Servers(ReadmeCluster):
@@ -48,6 +48,37 @@ class Servers(ReadmeCluster):
     def ask_database(self, query):
         return ledger.run_query(self.ns('c'), ADDRESS, query, timeout=5)
 
+    def replicate_over_client_network(self):
+        """A stream stays on the link to which the failure of all others has driven it."""
+        for link in 'm', 1:
+            self.set_forwarding('n1', link, False)
+        self.wait('a stream over the first link', lambda: self.replication_network() == '10.0')
+        for link in 'm', 1:
+            self.set_forwarding('n1', link, True)
+        self.wait_healthy()
+
+    def replication_network(self):
+        """Returns the first two parts of the address from which the standby streams, or None."""
+        query = "SELECT host(client_addr) FROM pg_stat_replication WHERE state = 'streaming'"
+        return next((address.rsplit('.', 2)[0] for address in self.ask_database(query)), None)
+
+    @contextlib.contextmanager
+    def writing_client(self):
+        """Yields a client's ledger, and afterwards requires all of its acknowledged rows."""
+        self.ask_database(ledger.Ledger.TABLE)
+        with contextlib.closing(ledger.Ledger()) as rows:
+            rows.add_writer('client', self.ns('c'), ADDRESS)
+            yield rows
+            assert not rows.lost(self.ask_database)
+
+    def measure_write_outage_ms(self, rows, fault):
+        """Like measure_outage_ms(), for the writes of the ledger's client."""
+        owner, began = self.owner(), time.monotonic()
+        self.wait('a row', lambda: rows.since(began, 'client'))
+        fault(owner)
+        self.wait('a failover', lambda: any(r[2] != owner for r in rows.since(began, 'client')), 90)
+        return owner, rows.longest_wait_ms(began, 'client')
+
     def add_fencing(self, cluster_keys=''):
         """Adds the BMCs of two physical machines."""
         text = self.path('n1', CONFIG).read_text()
@@ -71,8 +102,7 @@ class Servers(ReadmeCluster):
         return 'n2' if node == 'n1' else 'n1'
 
     def set_client_port(self, node, forwards):
-        state = '3' if forwards else '0'
-        sh('bridge', '-n', self.ns('sw'), 'link', 'set', 'dev', f'p{node}-0', 'state', state)
+        self.set_forwarding(node, 0, forwards)
 
     def answers(self, address=ADDRESS):
         return self.run_in('c', *ASK.format(address).split(), check=False).returncode == 0
@@ -111,30 +141,34 @@ def test_dead_client_port_costs_little_more_than_a_power_cut(use_cluster):
     check_duration(port_ms, power_ms + DEAD_PORT_EXTRA_MS, 'the outage with a dead client port')
 
 
-def test_database_leaves_a_dead_client_port(use_cluster):
+@pytest.mark.parametrize('replicates_there', [False, True])
+def test_database_leaves_a_dead_client_port(use_cluster, replicates_there):
     c = use_cluster(Servers()).set_up().add_database()
-    rows = ledger.Ledger()
-
-    def measure(fault):
-        owner, began = c.owner(), time.monotonic()
-        c.wait('a row', lambda: rows.since(began, 'client'))
-        fault(owner)
-        c.wait('a failover', lambda: any(r[2] != owner for r in rows.since(began, 'client')))
-        return owner, rows.longest_wait_ms(began, 'client')
-
-    c.ask_database(ledger.Ledger.TABLE)
-    try:
-        rows.add_writer('client', c.ns('c'), ADDRESS)
-        owner, port_ms = measure(lambda node: c.set_client_port(node, False))
+    assert c.replication_network() == '10.1'
+    if replicates_there:
+        c.replicate_over_client_network()
+    with c.writing_client() as rows:
+        owner, port_ms = c.measure_write_outage_ms(rows, lambda n: c.set_client_port(n, False))
         c.set_client_port(owner, True)
         c.wait_healthy()
-        _, power_ms = measure(c.die)
-        assert not rows.lost(c.ask_database)
-    finally:
-        rows.close()
+        _, power_ms = c.measure_write_outage_ms(rows, c.die)
     report(f'dead client port: {port_ms:.0f} ms, power cut: {power_ms:.0f} ms')
-    limit_ms = power_ms + DEAD_PORT_EXTRA_MS + REPLICATION_TIMEOUT_MS
-    check_duration(port_ms, limit_ms, 'the outage with a dead client port')
+    check_duration(port_ms, power_ms + DEAD_PORT_EXTRA_MS, 'the outage with a dead client port')
+
+
+def test_standby_stays_in_sync_when_its_link_dies(use_cluster):
+    c = use_cluster(Servers()).set_up().add_database()
+    with c.writing_client() as rows:
+        owner, began = c.owner(), time.monotonic()
+        changes = len(c.events(owner, 'database-degraded'))
+        c.set_forwarding(owner, 1, False)
+        c.wait('a stream over another link', lambda: c.replication_network() not in (None, '10.1'))
+        changed = time.monotonic()
+        c.wait('a row', lambda: rows.since(changed, 'client'))
+        waited_ms = rows.longest_wait_ms(began, 'client')
+        assert len(c.events(owner, 'database-degraded')) == changes
+        c.measure_write_outage_ms(rows, c.die)
+    report(f'commits waited for {waited_ms:.0f} ms')
 
 
 def test_owner_loses_power_with_its_bmc(use_cluster):

@@ -281,9 +281,9 @@ class LoadedMariadb(LoadMixin, Mariadb):
         self.sql(node, 'flush binary logs')
 
 
-def make_cluster(use_cluster, kind, keys=''):
+def make_cluster(use_cluster, kind, keys='', links=1):
     cluster = {'redis': LoadedRedis, 'mariadb': LoadedMariadb}[kind]
-    c = use_cluster(cluster(witnesses=[WITNESS], detection='1s').prepare(HOSTS))
+    c = use_cluster(cluster(witnesses=[WITNESS], detection='1s', links=links).prepare(HOSTS))
     c.groups = c.groups.replace('monitor_interval', f'{keys} monitor_interval')
     return c
 
@@ -604,6 +604,31 @@ def test_slow_server_is_not_killed(use_cluster):
         os.kill(pid, signal.SIGCONT)
         assert c.ask(primary, 'ping') == 'PONG'
     assert c.settle() == (primary, standby) and c.server_pid(primary) == pid
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('link', [0, 1])
+@pytest.mark.parametrize('kind', ['redis', 'mariadb'])
+def test_primary_leaves_a_dead_client_port(use_cluster, kind, link):
+    """The names of the nodes, by which the agents replicate, have addresses on `link`."""
+    c = make_cluster(use_cluster, kind, links=2)
+    Path(c.dir, 'hosts').write_text(
+        '127.0.0.1 localhost\n' + ''.join(f'{c.address(n, link)} {n}\n' for n in c.names)
+    )
+
+    def measure_ms(fault, primary, standby):
+        with c.idle(standby) if fault == c.lose else contextlib.nullcontext():
+            began = time.monotonic()
+            fault(primary)
+        c.serving(WITNESS, [standby])
+        return (time.monotonic() - began) * 1000
+
+    primary, standby = c.start_load()
+    port_ms = measure_ms(lambda node: c.set_forwarding(node, 0, False), primary, standby)
+    c.set_forwarding(primary, 0, True)
+    assert c.settle() == (standby, primary)
+    power_ms = measure_ms(c.lose, standby, primary)
+    report(f'dead client port: {port_ms:.0f} ms, power cut: {power_ms:.0f} ms')
 
 
 @pytest.mark.slow

@@ -210,6 +210,24 @@ TEST(silent_standby_is_dropped_after_grace_period)
 	assert_false(primary_is_frozen(&p) || p.rule.acks);
 }
 
+TEST(standby_may_change_its_link_until_the_deadline)
+{
+	struct primary_state p;
+
+	primary_init(&p, 1, 1, HA_TIME_ZERO);
+	observe(&p, 2000, 10, 10);
+	primary_await_reconnection(&p, 0, (ha_time){5 * USEC_PER_SEC});
+	observe(&p, 2100, 11, 10); /* The old sender still exists. */
+	observe(&p, 4900, 11, 0);
+	assert_true(p.in_sync && p.rule.acks);
+	observe(&p, 5000, 11, 0);
+	assert_false(p.in_sync);
+	/* A standby that is lost stays so. */
+	primary_await_reconnection(&p, 0, (ha_time){9 * USEC_PER_SEC});
+	observe(&p, 5100, 11, 0);
+	assert_true(primary_is_frozen(&p));
+}
+
 TEST(standby_out_of_service_replaces_the_last_other_one)
 {
 	struct primary_input in = {.probed_at = {2 * USEC_PER_SEC},

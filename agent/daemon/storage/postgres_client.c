@@ -26,8 +26,10 @@ struct directive_state {
 	node_mask members, in_record, unusable, out_of_service, successors;
 	uint32_t working_links; /* the working links to `peer`, one bit per link */
 	uint32_t ratio;
+	uint8_t dead_links[NODES_MAX]; /* postgres_peer.dead_links, by node */
 	uint8_t peer;
 	bool follow, stale, maybe_stale, recorded, stays_online, in_maintenance, blocked;
+	uint32_t clients_cut_off; /* a flag, as wide as the alignment requires */
 };
 
 struct pg_replica {
@@ -271,6 +273,31 @@ static void classify_peers(const struct core_volume_info *info, node_mask peers,
 	}
 }
 
+static uint8_t get_working_links(const struct daemon_context *ctx, uint8_t peer)
+{
+	return core_get_working_links(ctx->core, ctx->self, peer) &
+	       core_get_working_links(ctx->core, peer, ctx->self);
+}
+
+/*
+ * A link counts as dead only while the peer is heard on another one (U59). The links of a peer that
+ * has died time out at slightly different moments.
+ */
+static uint8_t find_dead_links(const struct pg_replica *replica, uint8_t peer, ha_time now)
+{
+	const struct daemon_context *ctx = replica->client->ctx;
+	const uint8_t working = get_working_links(ctx, peer);
+	const uint8_t dead = (uint8_t)(((1U << ctx->config->n_links) - 1) & ~working);
+	struct core_peer_info info;
+
+	if (!dead || !working)
+		return 0;
+	core_get_peer_info(ctx->core, peer, now, &info);
+	return info.silence_us < ctx->config->timing.timeout_us / 2
+		       ? dead
+		       : dead & replica->last_sent.dead_links[peer];
+}
+
 static struct directive_state compute_directive_state(const struct pg_replica *replica,
 						      const struct database_config *database,
 						      ha_time now)
@@ -285,6 +312,7 @@ static struct directive_state compute_directive_state(const struct pg_replica *r
 	struct core_group_info group;
 	struct core_peer_info node;
 	const struct request_id *by = &info.desired.request;
+	unsigned int n;
 
 	core_get_self_info(ctx->core, now, &self);
 	core_get_peer_info(ctx->core, ctx->self, now, &node);
@@ -296,6 +324,7 @@ static struct directive_state compute_directive_state(const struct pg_replica *r
 	state.blocked =
 		!self.lease_valid &&
 		config_filters_primary(ctx->config, &ctx->config->resources[database->resource]);
+	state.clients_cut_off = group.local_unmet_prereq == PREREQ_NO_LINK;
 	state.successors = group.successors & peers;
 	state.number = info.directive.number;
 	state.peer = node_mask_has(peers, info.desired.last_owner)
@@ -304,6 +333,8 @@ static struct directive_state compute_directive_state(const struct pg_replica *r
 	state.follow = node_mask_has(info.directive.may_connect, state.peer);
 	state.members = self.view.epoch ? self.view.members & peers : peers;
 	classify_peers(&info, peers, &state);
+	node_mask_for_each (n, peers)
+		state.dead_links[n] = find_dead_links(replica, (uint8_t)n, now);
 	/*
 	 * The cluster's record of the in-sync replicas is not confirmed for the current view. Allow
 	 * at most an existing stream to continue, and no replica to be overwritten.
@@ -314,8 +345,7 @@ static struct directive_state compute_directive_state(const struct pg_replica *r
 				    node_mask_count(peers) == 1;
 		return state;
 	}
-	state.working_links = core_get_working_links(ctx->core, ctx->self, state.peer) &
-			      core_get_working_links(ctx->core, state.peer, ctx->self);
+	state.working_links = get_working_links(ctx, state.peer);
 	state.stale = !node_mask_has(info.desired.up_to_date, ctx->self);
 	state.chosen = by->number ? 1U | (uint32_t)hash64_u64(hash64_u64(by->node, by->number),
 							      by->incarnation)
@@ -362,6 +392,7 @@ static void fill_peer_list(const struct daemon_context *ctx, const struct databa
 		peer->unusable = node_mask_has(state->unusable, n);
 		peer->out_of_service = node_mask_has(state->out_of_service, n);
 		peer->is_successor = node_mask_has(state->successors, n);
+		peer->dead_links = state->dead_links[n];
 	}
 }
 
@@ -380,6 +411,7 @@ static void send_directive(struct pg_replica *replica, const struct database_con
 		.stays_online = state->stays_online,
 		.in_maintenance = state->in_maintenance,
 		.blocked = state->blocked,
+		.clients_cut_off = state->clients_cut_off,
 		.stale = state->stale,
 		.chosen = state->chosen,
 		.newest_unknown = state->maybe_stale,

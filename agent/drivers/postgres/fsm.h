@@ -57,6 +57,7 @@ enum pg_event {
 	PG_ON_STALL,	     /* The stall probe has found a stall; U45 (its description). */
 	PG_ON_STALL_ENDED,   /* The stall probe has returned, and the time of U45a has passed. */
 	PG_ON_STREAM_ENDED,  /* The standby has replayed all its WAL, and receives no more. */
+	PG_ON_LINK_DIED,     /* The link that the standby streams over has failed (U59). */
 	PG_ON_REPLAY_STUCK,  /* The standby cannot replay WAL that it has received; U37 (PID). */
 	/* The data directory. */
 	PG_ON_DATA_REPLACED, /* The data of the running server were removed or replaced. */

@@ -31,6 +31,8 @@
  */
 #define ALLOW_SLOW_LOGIN " connect_timeout=10"
 #define SKIP_DEAD_LINK	 " tcp_user_timeout=2000"
+/* An attempt to connect that fails within this time has reached the peer. */
+#define REFUSAL_US USEC_PER_SEC
 
 /* The arguments of the job. Each child process has its own copy. */
 static struct {
@@ -430,24 +432,50 @@ static int compare_over_connection(PGconn *conn)
 						  : EXIT_SUCCESS;
 }
 
+/*
+ * Connects on the best link that works, and stores that address in the result. If the primary has
+ * become ready between two attempts, a better link has refused the connection at once, and gets a
+ * second chance. The stream would otherwise stay on the clients' network.
+ */
+static PGconn *connect_on_best_link(void)
+{
+	const char(*addresses)[INET6_ADDRSTRLEN] = task.directive->peer_addresses;
+	size_t chosen = 0, refused = LINKS_MAX;
+	PGconn *conn = NULL;
+
+	for (size_t i = 0; i < LINKS_MAX && addresses[i][0] && PQstatus(conn) != CONNECTION_OK;
+	     i++) {
+		const ha_time began = clock_boottime();
+
+		PQfinish(conn);
+		conn = connect_to_peer(addresses[chosen = i], SKIP_DEAD_LINK);
+		if (refused == LINKS_MAX && ha_time_since(clock_boottime(), began) < REFUSAL_US)
+			refused = i;
+	}
+	if (PQstatus(conn) == CONNECTION_OK && refused < chosen) {
+		PGconn *better = connect_to_peer(addresses[refused], SKIP_DEAD_LINK);
+		const bool works = PQstatus(better) == CONNECTION_OK;
+
+		PQfinish(works ? conn : better);
+		conn = works ? better : conn;
+		chosen = works ? refused : chosen;
+	}
+	memcpy(task.result->address, addresses[chosen], sizeof task.result->address);
+	return conn;
+}
+
 static int compare_with_peer(void)
 {
-	int status = EXIT_FAILURE;
+	PGconn *conn;
+	int status;
 
 	*task.result = (struct pg_job_result){.chosen = task.directive->chosen};
-	for (size_t i = 0; i < LINKS_MAX && task.directive->peer_addresses[i][0]; i++) {
-		PGconn *conn = connect_to_peer(task.directive->peer_addresses[i], SKIP_DEAD_LINK);
-		bool connected = PQstatus(conn) == CONNECTION_OK;
-
-		memcpy(task.result->address, task.directive->peer_addresses[i],
-		       sizeof task.result->address);
-		status = connected ? compare_over_connection(conn)
-				   : fail_job(PQerrorMessage(conn), "no connection to %s port %u",
-					      task.directive->peer, task.instance->port);
-		PQfinish(conn);
-		if (connected)
-			break;
-	}
+	conn = connect_on_best_link();
+	status = PQstatus(conn) == CONNECTION_OK
+			 ? compare_over_connection(conn)
+			 : fail_job(PQerrorMessage(conn), "no connection to %s port %u",
+				    task.directive->peer, task.instance->port);
+	PQfinish(conn);
 	return status;
 }
 
@@ -550,7 +578,10 @@ static int run_job_in_child(int, char **)
 	case JOB_COMPARE:
 		return compare_with_peer();
 	case JOB_PREPARE_SHUTDOWN:
-		return run_on_local_server(pg_switchover_prepare_primary);
+		/* For clients that are cut off, a preparation would only prolong the outage. */
+		return run_on_local_server(task.directive->clients_cut_off
+						   ? pg_switchover_disconnect_receivers
+						   : pg_switchover_prepare_primary);
 	case JOB_REWIND:
 		return run_pg_rewind();
 	case JOB_BASEBACKUP:

@@ -83,6 +83,12 @@ void primary_await_standbys(struct primary_state *p, ha_time now)
 			p->standby[i].grace_until = ha_time_add(now, FOLLOW_US);
 }
 
+void primary_await_reconnection(struct primary_state *p, unsigned int standby, ha_time deadline)
+{
+	if (p->alive & 1U << standby)
+		p->standby[standby].reconnects_until = deadline;
+}
+
 void primary_reset_standbys(struct primary_state *p, unsigned int n_peers, unsigned int in_record,
 			    ha_time now)
 {
@@ -120,7 +126,7 @@ static unsigned int observe_standbys(struct primary_state *p, const struct prima
 				near |= 1U << i;
 			s->lsn = lsn;
 		}
-		if (ha_time_before(in->probed_at, s->grace_until))
+		if (ha_time_before(in->probed_at, ha_time_max(s->grace_until, s->reconnects_until)))
 			p->alive |= 1U << i;
 	}
 	p->alive &= in->overridden ? 0 : in->members & ~in->unusable;

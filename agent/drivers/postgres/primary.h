@@ -46,6 +46,7 @@ struct primary_input {
 struct standby_progress {
 	uint64_t lsn; /* the highest position that the standby has flushed */
 	ha_time progress_at, grace_until;
+	ha_time reconnects_until; /* It may be changing to another link, and is not lost yet. */
 };
 
 struct primary_state {
@@ -91,6 +92,8 @@ void primary_init(struct primary_state *p, unsigned int n_peers, unsigned int in
  * are already lost get no grace period.
  */
 void primary_await_standbys(struct primary_state *p, ha_time now);
+/* Gives a standby that is not lost until `deadline` to stream over another link (U59). */
+void primary_await_reconnection(struct primary_state *p, unsigned int standby, ha_time deadline);
 /* Like primary_init(), but for a running primary whose list of peers has changed. */
 void primary_reset_standbys(struct primary_state *p, unsigned int n_peers, unsigned int in_record,
 			    ha_time now);

@@ -41,7 +41,8 @@ static const char probe_query[] =
 	"(SELECT lsn FROM (SELECT pg_last_wal_receive_lsn() - '0/0' AS lsn) l "
 	"WHERE lsn % pg_size_bytes(current_setting('wal_segment_size')) <> 0), "
 	"(SELECT string_agg(pid || ' ' || coalesce(array_position(string_to_array($1, ' '), "
-	"substr(application_name, length('holdfast-') + 1)), 0), ' ' ORDER BY backend_start) "
+	"substr(application_name, length('holdfast-') + 1)), 0) || ' ' || "
+	"coalesce(host(client_addr), 'local'), ' ' ORDER BY backend_start) "
 	"FROM pg_stat_replication WHERE usename = '" SERVER_ROLE "') "
 	"FROM pg_is_in_recovery() r";
 enum {
@@ -225,6 +226,10 @@ static void read_standby_columns(const PGresult *result, struct pg_probe *probe)
 	for (size_t i = 0; *at && i < PROBE_SENDERS_MAX; i++) {
 		probe->senders[i].pid = (pid_t)strtol(at, &at, 10);
 		probe->senders[i].peer = (unsigned int)(strtol(at, &at, 10) - 1);
+		at += strspn(at, " ");
+		(void)snprintf(probe->senders[i].address, sizeof probe->senders[i].address, "%.*s",
+			       (int)strcspn(at, " "), at);
+		at += strcspn(at, " ");
 	}
 }
 

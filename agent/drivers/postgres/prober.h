@@ -32,6 +32,7 @@ struct pg_probe {
 	struct {
 		pid_t pid;	   /* 0: the end of the list */
 		unsigned int peer; /* index into postgres_directive.peers; UINT_MAX: unknown */
+		char address[INET6_ADDRSTRLEN]; /* from which the peer has connected */
 	} senders[PROBE_SENDERS_MAX];
 };
 

@@ -79,6 +79,9 @@ void pg_senders_check(struct pg_senders *senders, const struct pg_server *server
 			end_sender(sender, peer, "that node has left the cluster");
 		else if (stopping && directive->blocked) /* The next lease awaits this stop. */
 			end_sender(sender, peer, "this node has lost quorum");
+		else if (stopping && peer &&
+			 postgres_is_on_links(peer, last->senders[i].address, peer->dead_links))
+			end_sender(sender, peer, "its network link is down");
 		else if (stopping) /* The standby needs the last WAL, so only resume its sender. */
 			(void)kill(sender->pid, SIGCONT);
 		else if (!directive->in_maintenance &&

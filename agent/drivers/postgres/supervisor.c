@@ -52,6 +52,30 @@ static void forget_primary(struct supervisor *sup, bool other_node)
  * Stores new instructions from holdfastd, such as the list of peers and the primary to follow, and
  * resets the state that depends on the changed fields.
  */
+/*
+ * Only the moment of a link's failure counts, so a stream stays on a link that blocks heartbeats
+ * alone if it could reach the primary on no other (U59).
+ */
+static void leave_dead_links(struct supervisor *sup, const struct postgres_directive *last)
+{
+	const struct postgres_directive *d = &sup->directive;
+	const ha_time now = clock_boottime();
+
+	for (unsigned int i = 0; i < d->n_peers && i < last->n_peers; i++) {
+		const struct postgres_peer *peer = &d->peers[i];
+		const uint8_t died = peer->dead_links & (uint8_t)~last->peers[i].dead_links;
+
+		if (died && pg_state_is_primary(sup->state))
+			primary_await_reconnection(
+				&sup->primary, i, ha_time_add(now, postgres_standby_timeout_us(d)));
+		if (postgres_is_on_links(peer, sup->source, died) &&
+		    supervisor_raise(sup, PG_ON_LINK_DIED, sup->source)) {
+			sup->changed_at = now;
+			sup->jobs = (struct retry){0};
+		}
+	}
+}
+
 static void apply_directive(struct supervisor *sup, const struct postgres_directive *directive)
 {
 	const struct postgres_directive last = sup->directive;
@@ -71,6 +95,7 @@ static void apply_directive(struct supervisor *sup, const struct postgres_direct
 	    (directive->chosen && directive->chosen != last.chosen))
 		forget_primary(sup, peer_changed);
 	apply_peer_list(sup, &last);
+	leave_dead_links(sup, &last);
 	if (last.follow != directive->follow || last.peer_is_member != directive->peer_is_member ||
 	    last.stale != directive->stale) {
 		sup->changed_at = clock_boottime();

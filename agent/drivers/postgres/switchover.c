@@ -46,10 +46,11 @@ int pg_switchover_prepare_primary(PGconn *conn)
 	(void)pg_query_run(conn, "SELECT pg_switch_wal()", NULL);
 	/* The second checkpoint writes the pages that were changed in the meantime. */
 	(void)pg_query_run(conn, "CHECKPOINT", NULL);
-	/*
-	 * Disconnect all WAL receivers except the standbys, because the shutdown would wait for
-	 * each one to confirm the last record.
-	 */
+	return pg_switchover_disconnect_receivers(conn);
+}
+
+int pg_switchover_disconnect_receivers(PGconn *conn)
+{
 	(void)pg_query_run(conn,
 			   "SELECT pg_terminate_backend(pid) FROM pg_stat_replication "
 			   "WHERE usename <> '" SERVER_ROLE "' "

@@ -17,6 +17,11 @@
 /* Runs on the primary, as a job. Returns the job's exit status. */
 int pg_switchover_prepare_primary(PGconn *conn);
 /*
+ * The last step of that job: disconnects all WAL receivers except the standbys, because the
+ * shutdown would wait for each one to confirm the last record.
+ */
+int pg_switchover_disconnect_receivers(PGconn *conn);
+/*
  * If the primary is preparing a switchover, terminates the standby's queries that block WAL replay.
  * The connections may be NULL.
  */
