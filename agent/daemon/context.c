@@ -66,3 +66,25 @@ void context_log_event(struct daemon_context *ctx, enum event_id id, uint64_t ar
 	(void)snprintf(event.text, sizeof event.text, "%.*s", EVENT_TEXT_SIZE - 1, text);
 	ctx->log_event(ctx, &event);
 }
+
+uint8_t context_get_working_links(const struct daemon_context *ctx, uint8_t peer)
+{
+	return core_get_working_links(ctx->core, ctx->self, peer) &
+	       core_get_working_links(ctx->core, peer, ctx->self);
+}
+
+uint8_t context_find_dead_links(const struct daemon_context *ctx, uint8_t peer, uint8_t previous,
+				ha_time now)
+{
+	const uint8_t working = context_get_working_links(ctx, peer);
+	const uint8_t dead = (uint8_t)(((1U << ctx->config->n_links) - 1) & ~working);
+	struct core_peer_info info;
+
+	if (!dead || !working)
+		return 0;
+	if (dead == previous)
+		return dead;
+	/* The links of a peer that has died time out at slightly different moments. */
+	core_get_peer_info(ctx->core, peer, now, &info);
+	return info.silence_us < ctx->config->timing.timeout_us / 2 ? dead : dead & previous;
+}

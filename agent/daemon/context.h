@@ -79,4 +79,13 @@ struct event context_make_event(const struct daemon_context *ctx, enum event_id 
 void context_log_event(struct daemon_context *ctx, enum event_id id, uint64_t arg0, uint64_t arg1,
 		       const char *text);
 
+/* Returns the links on which heartbeats pass to and from `peer`, one bit for each. */
+uint8_t context_get_working_links(const struct daemon_context *ctx, uint8_t peer);
+/*
+ * Returns the links to `peer` whose heartbeats have timed out while those on another link arrive,
+ * and which connections should therefore avoid (U59). `previous` is the last result, or 0.
+ */
+uint8_t context_find_dead_links(const struct daemon_context *ctx, uint8_t peer, uint8_t previous,
+				ha_time now);
+
 #endif

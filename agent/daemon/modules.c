@@ -79,7 +79,7 @@ static ha_time get_proxy_deadline(const struct agent *agent)
 
 static void run_proxy_timers(struct agent *agent, ha_time now)
 {
-	proxy_client_start_if_due(agent->proxy, now);
+	proxy_client_update(agent->proxy, now);
 }
 
 static void reload_proxy_config(struct agent *agent)

@@ -48,7 +48,7 @@ struct proxy_node {
 
 /*
  * The daemon sends these settings as one message on the proxy's standard input, at startup and
- * whenever keys, groups or paths change. Both programs must come from the same build.
+ * whenever one of them changes. Both programs must come from the same build.
  */
 struct proxy_settings {
 	uint32_t size; /* Size of this struct, used to reject another build. */
@@ -62,6 +62,7 @@ struct proxy_settings {
 	char group[VARLINK_ACCESS_COUNT_][PROXY_GROUP_SIZE];
 	struct proxy_secret secret[PROXY_SECRETS_MAX];
 	struct proxy_node node[NODES_MAX];
+	uint8_t dead_links[NODES_MAX]; /* For each node, the set of links to try last. */
 };
 
 /*

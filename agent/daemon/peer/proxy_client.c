@@ -170,7 +170,25 @@ ha_time proxy_client_deadline(const struct proxy_client *p)
 	return supervise_next_start_time(&p->process);
 }
 
-void proxy_client_start_if_due(struct proxy_client *p, ha_time now)
+/* A connection would otherwise begin with a timeout on the first link, if that is dead. */
+static void update_dead_links(struct proxy_client *p, ha_time now)
 {
+	bool changed = false;
+
+	for (uint8_t n = 0; p->ctx->core && p->settings.n_links > 1 && n < p->settings.n_nodes;
+	     n++) {
+		uint8_t *links = &p->settings.dead_links[n];
+		const uint8_t previous = *links;
+
+		*links = context_find_dead_links(p->ctx, n, previous, now);
+		changed |= *links != previous;
+	}
+	if (changed)
+		resend_proxy_settings(p);
+}
+
+void proxy_client_update(struct proxy_client *p, ha_time now)
+{
+	update_dead_links(p, now);
 	supervise_start_if_due(&p->process, now);
 }

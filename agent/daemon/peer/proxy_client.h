@@ -25,6 +25,7 @@ void proxy_client_set_keys(struct proxy_client *process, const struct hb_keys *k
 void proxy_client_reload(struct proxy_client *process);
 
 ha_time proxy_client_deadline(const struct proxy_client *process);
-void proxy_client_start_if_due(struct proxy_client *process, ha_time now);
+/* Starts the proxy if that is due, and tells it about dead links. Call this in each iteration. */
+void proxy_client_update(struct proxy_client *process, ha_time now);
 
 #endif

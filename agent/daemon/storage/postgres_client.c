@@ -273,31 +273,6 @@ static void classify_peers(const struct core_volume_info *info, node_mask peers,
 	}
 }
 
-static uint8_t get_working_links(const struct daemon_context *ctx, uint8_t peer)
-{
-	return core_get_working_links(ctx->core, ctx->self, peer) &
-	       core_get_working_links(ctx->core, peer, ctx->self);
-}
-
-/*
- * A link counts as dead only while the peer is heard on another one (U59). The links of a peer that
- * has died time out at slightly different moments.
- */
-static uint8_t find_dead_links(const struct pg_replica *replica, uint8_t peer, ha_time now)
-{
-	const struct daemon_context *ctx = replica->client->ctx;
-	const uint8_t working = get_working_links(ctx, peer);
-	const uint8_t dead = (uint8_t)(((1U << ctx->config->n_links) - 1) & ~working);
-	struct core_peer_info info;
-
-	if (!dead || !working)
-		return 0;
-	core_get_peer_info(ctx->core, peer, now, &info);
-	return info.silence_us < ctx->config->timing.timeout_us / 2
-		       ? dead
-		       : dead & replica->last_sent.dead_links[peer];
-}
-
 static struct directive_state compute_directive_state(const struct pg_replica *replica,
 						      const struct database_config *database,
 						      ha_time now)
@@ -334,7 +309,8 @@ static struct directive_state compute_directive_state(const struct pg_replica *r
 	state.members = self.view.epoch ? self.view.members & peers : peers;
 	classify_peers(&info, peers, &state);
 	node_mask_for_each (n, peers)
-		state.dead_links[n] = find_dead_links(replica, (uint8_t)n, now);
+		state.dead_links[n] = context_find_dead_links(
+			ctx, (uint8_t)n, replica->last_sent.dead_links[n], now);
 	/*
 	 * The cluster's record of the in-sync replicas is not confirmed for the current view. Allow
 	 * at most an existing stream to continue, and no replica to be overwritten.
@@ -345,7 +321,7 @@ static struct directive_state compute_directive_state(const struct pg_replica *r
 				    node_mask_count(peers) == 1;
 		return state;
 	}
-	state.working_links = get_working_links(ctx, state.peer);
+	state.working_links = context_get_working_links(ctx, state.peer);
 	state.stale = !node_mask_has(info.desired.up_to_date, ctx->self);
 	state.chosen = by->number ? 1U | (uint32_t)hash64_u64(hash64_u64(by->node, by->number),
 							      by->incarnation)

@@ -93,9 +93,13 @@ static bool connect_to_node(struct relay *relay, const char *name)
 {
 	const struct proxy_settings *s = &relay->channel->settings;
 
-	for (uint8_t link = 0; link < s->n_links; link++) {
+	for (unsigned int k = 0; k < 2U * s->n_links; k++) {
+		const uint8_t link = (uint8_t)(k % s->n_links);
+		const bool is_dead = s->dead_links[relay->slot->node] >> link & 1;
 		int r = -EACCES;
 
+		if (is_dead != (k >= s->n_links))
+			continue; /* The second pass tries the dead links. */
 		if (!s->node[s->self].link[link].ss_family ||
 		    !s->node[relay->slot->node].link[link].ss_family)
 			continue; /* A witness may lack a link. */
@@ -585,11 +589,20 @@ static int apply_settings(struct proxy *proxy)
 		return -EBADMSG;
 	if (!first && !has_same_endpoints(&channel->settings, &channel->new_settings))
 		return -ESTALE;
+	/* Looking up the groups can need the network that has just failed. */
+	const bool keeps_groups =
+		!first &&
+		memcmp(channel->settings.group, channel->new_settings.group,
+		       sizeof channel->settings.group) == 0 &&
+		memcmp(channel->settings.dead_links, channel->new_settings.dead_links,
+		       sizeof channel->settings.dead_links) != 0;
+
 	channel->settings = channel->new_settings;
 	proxy->name = get_node_name(channel, channel->settings.self);
 	for (size_t i = 0; i < VARLINK_ACCESS_COUNT_; i++)
 		names[i] = channel->settings.group[i];
-	varlink_groups_load(&channel->groups, names);
+	if (!keeps_groups)
+		varlink_groups_load(&channel->groups, names);
 	return first ? open_listeners(channel) : 0;
 }
 
