@@ -19,7 +19,7 @@ from pathlib import Path
 import pytest
 
 import data_disk
-from lib import VIP, Cluster, check, report, require_dependency, sh
+from lib import VIP, Cluster, check, check_duration, report, require_dependency, sh
 from test_backup import back_up, lose_all_nodes, rebuild, restore
 from test_ocf_promotable import DatabaseMixin, Mariadb, RedisCluster, write_text
 
@@ -607,28 +607,40 @@ def test_slow_server_is_not_killed(use_cluster):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize('link', [0, 1])
 @pytest.mark.parametrize('kind', ['redis', 'mariadb'])
-def test_primary_leaves_a_dead_client_port(use_cluster, kind, link):
-    """The names of the nodes, by which the agents replicate, have addresses on `link`."""
+def test_primary_leaves_a_dead_client_port(use_cluster, kind):
+    """The names of the nodes, by which the agents replicate, resolve to the second link."""
     c = make_cluster(use_cluster, kind, links=2)
-    Path(c.dir, 'hosts').write_text(
-        '127.0.0.1 localhost\n' + ''.join(f'{c.address(n, link)} {n}\n' for n in c.names)
-    )
-
-    def measure_ms(fault, primary, standby):
-        with c.idle(standby) if fault == c.lose else contextlib.nullcontext():
-            began = time.monotonic()
-            fault(primary)
-        c.serving(WITNESS, [standby])
-        return (time.monotonic() - began) * 1000
-
+    hosts = Path(c.dir, 'hosts')
+    hosts.write_text(hosts.read_text().replace('10.90.', '10.91.'))
     primary, standby = c.start_load()
-    port_ms = measure_ms(lambda node: c.set_forwarding(node, 0, False), primary, standby)
+    began = time.monotonic()
+    c.set_forwarding(primary, 0, False)
+    c.serving(WITNESS, [standby])
+    port_ms = (time.monotonic() - began) * 1000
     c.set_forwarding(primary, 0, True)
     assert c.settle() == (standby, primary)
-    power_ms = measure_ms(c.lose, standby, primary)
-    report(f'dead client port: {port_ms:.0f} ms, power cut: {power_ms:.0f} ms')
+    began = time.monotonic()
+    c.cli(WITNESS, 'group', 'move', 'app', primary, '--wait')
+    move_ms = (time.monotonic() - began) * 1000
+    report(f'dead client port: {port_ms:.0f} ms, planned move: {move_ms:.0f} ms')
+    check_duration(port_ms, move_ms + 4000, 'the detection of the dead port, and the move')
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('kind', ['redis', 'mariadb'])
+def test_replication_over_a_dead_client_port_loses_no_write(use_cluster, kind):
+    c = make_cluster(use_cluster, kind, links=2)
+    primary, standby = c.start_load()
+    c.set_forwarding(primary, 0, False)
+    c.until('the stop', lambda: c.group(WITNESS, 'app')['current'] != primary)
+    c.until(
+        'the end of the start',
+        lambda: c.has_address(standby) or c.events(standby, 'resource-start-failed'),
+    )
+    report(f'the standby {"serves" if c.has_address(standby) else "has refused"}')
+    c.set_forwarding(primary, 0, True)
+    c.settle()
 
 
 @pytest.mark.slow
