@@ -22,6 +22,9 @@ sys.path.insert(0, os.path.join(TOP, 'tests/fence'))
 import peers  # noqa: E402
 import redfish_emulator  # noqa: E402
 
+# A real BMC needs seconds to cut the power. The fencing delay must outlast that.
+USUAL_BMC, USUAL_PRIORITY_DELAY = 'late 1', '2s'
+
 MACHINE_SCRIPT = """#!/bin/sh
 # machine 0|1|crash: takes the power of NODE away, or gives it back; crash: it halts, \
 with the power on
@@ -74,6 +77,7 @@ class Bmc:
         self.cluster, self.node = cluster, node
         self.dir = f'{cluster.dir}/{node}.bmc'
         self.address, self.process = f'10.80.0.{100 + int(node[1:])}', None
+        self.redfish = None  # the process of its Redfish service
         # Like most BMCs, ipmi_sim sends the first three fields of the UUID in little-endian order.
         self.uuid = uuid.uuid5(uuid.NAMESPACE_DNS, node)
         os.makedirs(self.dir, exist_ok=True)
@@ -90,7 +94,7 @@ class Bmc:
         )
         peers.write(self.dir + '/bmc.emu', peers.EMU)
         peers.write(self.dir + '/power', '1\n')
-        self.set_behaviour('honest')
+        self.set_behaviour()
 
     def start(self):
         self.process = self.cluster.spawn(
@@ -107,10 +111,14 @@ class Bmc:
             ],
             f'{self.node}.bmc.log',
         )
+        if self.node in self.cluster.with_redfish:
+            self.start_redfish()
 
     def start_redfish(self):
         """Starts the Redfish service of this BMC. It controls the same machine as ipmi_sim."""
-        self.cluster.spawn(
+        with contextlib.suppress(FileNotFoundError):
+            os.unlink(self.dir + '/listening')
+        self.redfish = self.cluster.spawn(
             'bmc',
             [
                 sys.executable,
@@ -126,13 +134,14 @@ class Bmc:
             f'the Redfish service of {self.node}', lambda: os.path.exists(self.dir + '/listening')
         )
 
-    def set_behaviour(self, how):
+    def set_behaviour(self, how=USUAL_BMC):
         peers.write(self.dir + '/behaviour.new', how + '\n')
         os.replace(self.dir + '/behaviour.new', self.dir + '/behaviour')
 
     def die(self):
-        self.process.kill()
-        self.process.wait()
+        for process in filter(None, (self.process, self.redfish)):
+            process.kill()
+            process.wait()
 
     def orders(self):
         with contextlib.suppress(FileNotFoundError), open(
@@ -152,9 +161,9 @@ class PoweredCluster(Cluster):
     def __init__(self, nodes=2, fencing='', boot_delay=0.5, extra='', **kw):
         self.levels = {}  # node -> fencing levels, each a list of device names
         self.delays = {}  # node -> fence_delay
-        self.fencing = (
-            fencing if 'priority_delay' in fencing else fencing + ' priority_delay = "1s";'
-        )
+        self.fencing = fencing
+        if 'priority_delay' not in fencing:
+            self.fencing += f' priority_delay = "{USUAL_PRIORITY_DELAY}";'
         self.devices = {}  # device name -> configuration text
         super().__init__(nodes=nodes, links=2, extra='takeover = "fence"; ' + extra, **kw)
         self.heartbeat = [1]
@@ -270,8 +279,6 @@ class PoweredCluster(Cluster):
         self.start_pdu()
         for b in self.bmc.values():
             b.start()
-        for n in self.with_redfish:
-            self.bmc[n].start_redfish()
 
     def connect_management(self, name, address):
         """Connects a host to the management network of the BMCs and the PDU."""

@@ -178,7 +178,7 @@ def test_fence_race():
     network split and owns the group."""
     # The owner fences without delay. Its fence agent must finish before the other node's fencing
     # delay has expired.
-    with PoweredCluster(fencing=f'priority_delay = "{2 if BENCHMARK_REPS else 30}s";').up() as c:
+    with PoweredCluster(fencing=f'priority_delay = "{3 if BENCHMARK_REPS else 30}s";').up() as c:
         wait_fencing_ready(c)
         rows = []
         start_served_watch(c)
@@ -349,6 +349,32 @@ def test_majority_fences_without_delay(use_cluster):
     report(f'off after {off:.0f} ms, outage {outage:.0f} ms')
 
 
+@pytest.mark.root
+@pytest.mark.slow
+@pytest.mark.parametrize('is_isolated', [False, True])
+def test_held_power_button_starts_a_shutdown(use_cluster, is_isolated):
+    """The BMC powers off by holding the button for 4 s, so the daemon first gets a SIGTERM."""
+    c = use_cluster(PoweredCluster(nodes=3).up())
+    owner = wait_fencing_ready(c)
+    other, since = other_node(c, owner), start_served_watch(c).now()
+    c.bmc[owner].set_behaviour('late 4')
+    if is_isolated:
+        c.port(owner, 1, False)
+    else:
+        arguments = ['--socket', c.socket(other), 'fence', 'off', owner, '--yes']
+        command = c.spawn(other, [f'{BIN}/holdfast', *arguments], 'fence-off.log')
+    c.wait('a power-off command', c.bmc[owner].orders)
+    c.agents[owner].send_signal(signal.SIGTERM)
+    if is_isolated:
+        heir, _ = check_fenced_takeover(c, owner, since)
+    else:
+        check(command.wait(60) == 0 and c.offs(owner), 'the shutdown has ended the command')
+        heir = c.wait_owner([n for n in c.names if n != owner])
+        c.cli(other, 'fence', 'on', owner)
+    check_rejoin(c, owner, heir, since)
+    check(not any(c.offs(n) for n in c.names if n != owner), 'another node was fenced')
+
+
 # ---- Failing devices ----
 
 
@@ -433,7 +459,7 @@ def test_false_bmc_success_prevents_takeover(use_cluster):
     c.wait('a power-off command', lambda: 'power 0' in c.bmc[owner].orders())
     wait_fencing_failed(c, other_node(c, owner), owner)
     check_no_takeover(c, owner, 1)
-    c.bmc[owner].set_behaviour('honest')
+    c.bmc[owner].set_behaviour()
     heir, outage = check_fenced_takeover(c, owner, since)
     check_rejoin(c, owner, heir, since)
     report(f'no takeover by a lie; outage {outage:.0f} ms until it was true')
