@@ -9,6 +9,7 @@ import time
 import pytest
 
 import ledger
+from guide import Guide
 from lib import check_duration, report
 from machines import CONFIG
 from postgres_cluster import postgres_version
@@ -228,3 +229,22 @@ def test_standby_that_has_missed_a_change_serves_with_it(use_cluster, witness_re
     c.run('n3', f'grep -rqF {SECOND_ADDRESS} /var/lib/holdfast-witness', status=1)
     c.boot(owner)
     c.wait_healthy()
+
+
+@pytest.mark.parametrize('owner_has_mains', [False, True])
+def test_separate_upss_shut_the_machines_down(use_cluster, owner_has_mains):
+    """A stand-in for NUT's client reports the state of the other UPS."""
+    c = use_cluster(Servers()).set_up().add_web_server()
+    owner = c.owner()
+    standby = c.peer(owner)
+    c.write(standby, '/root/ups', Guide(c, 'fencing.md', 'A UPS for each node').custom())
+    c.write(standby, '/root/upsc', f'#!/bin/sh\necho {"OL" if owner_has_mains else "OB DISCHRG"}\n')
+    c.run('n3', 'systemctl poweroff --no-block')
+    c.wait_halted('n3')
+    c.terminal(standby, 'chmod +x upsc; PATH=$PATH:/root sh ups').finish()
+    c.wait_halted(standby)
+    if not owner_has_mains:
+        c.die(owner)
+        for node in 'n3', standby:
+            c.boot(node)
+    c.wait('an answer', c.answers)

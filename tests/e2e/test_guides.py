@@ -390,7 +390,7 @@ def test_ups(pair):
     # n1.
     place(pair, 'web', 'n2')
     pair.write('n1', '/etc/nut/ups.seq', 'ups.status: OL\nTIMER 1\n')
-    with Guide(pair, 'fencing.md', 'A UPS with NUT') as guide:
+    with Guide(pair, 'fencing.md', 'A UPS with NUT', 'A UPS for each node') as guide:
         guide.substitute('usbhid-ups\nport = auto', 'dummy-ups\nport = ups.seq')
         while not guide.blocks[0].text.startswith('apt install nut-client'):
             guide.step()
