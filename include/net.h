@@ -95,6 +95,8 @@ struct net_fip_config {
 	 * (docs/design/bgp.md). A missing routed address is restored only during a lease.
 	 */
 	bool routed;
+	/* A load balancer delivers the packets. The address is on the loopback interface too. */
+	bool unannounced;
 	/* Interfaces through which clients reach the floating IP, or NULL for its own interface. */
 	char **uplinks;
 	/* The group moves away after the link has been down this long; 0 for never. */
@@ -117,6 +119,12 @@ struct net_fip_config {
 	bool has_virtual_mac;
 	uint8_t virtual_mac[6];
 };
+
+/* Whether ARP and neighbour discovery play no part in how clients find the address. */
+static inline bool net_fip_is_on_loopback(const struct net_fip_config *fip)
+{
+	return fip->routed || fip->unannounced;
+}
 
 enum net_event_type {
 	NET_EVENT_STARTED,   /* Result of net_fip_start(): this node now holds the address. */

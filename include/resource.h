@@ -6,9 +6,9 @@
  * The resource layer of this node: it executes the core's start and stop operations, keeps run
  * markers, and reports the results.
  *
- * Each resource type (include/resource_type.h) has a driver in its own file and an entry in
- * lib/resource/drivers.c. Its struct resource_driver defines how a resource is started, stopped
- * and probed. Code that waits for programs is not part of holdfastd, and is kept in
+ * Each resource type (include/resource_type.h) has a driver in its own file. Its struct
+ * resource_driver defines how a resource is started, stopped and probed. Code that waits for
+ * programs is not part of holdfastd, and is kept in
  * lib/resource/inspect/inspect.c and agent/helpers/monitor/resource_checks.c.
  *
  * A resource has two identifiers. Its "index" is its position in the configuration, and may change
@@ -309,6 +309,8 @@ struct resource_context {
 	 */
 	int (*get_lease_filter)(char ret_path[static PATH_MAX], char errmsg[static EVENT_TEXT_SIZE],
 				void *userdata);
+	/* Returns a descriptor for hb_lease_open(), which the daemon owns, or -errno. */
+	int (*get_lease_fd)(void *userdata);
 	/* Returns the generation of the kernel's lease (K1). Call get_lease_filter() first. */
 	uint64_t (*get_lease_generation)(void *userdata);
 	/* The functions of lib/resource/confine.h, which run in the process of a job. */

@@ -31,6 +31,7 @@ struct resource_type {
 	size_t priv_size;    /* size of the private struct that the keys fill */
 	bool is_address;     /* the private struct begins with a struct net_fip_config */
 	bool precedes_units; /* all units of the group depend on it */
+	bool starts_last;    /* it runs only while all other resources of the group do */
 	bool starts_quickly; /* a start takes only milliseconds, like that of a floating IP */
 	/* What the resources are for (G20a). The callback, if set, takes precedence. */
 	enum resource_purpose purpose;
@@ -117,9 +118,26 @@ struct resource_type {
 	bool has_monitor;
 };
 
-extern const struct resource_type resource_fip, resource_exec, resource_systemd, resource_ocf,
-	resource_disk, resource_volume, resource_connections, resource_postgres, resource_nfs,
-	resource_bind;
+/*
+ * The list of all types. Each NAME has a `resource_NAME` in lib/config/resource, and a
+ * `NAME_driver` in lib/resource.
+ */
+#define RESOURCE_TYPES(X) \
+	X(fip)            \
+	X(exec)           \
+	X(systemd)        \
+	X(ocf)            \
+	X(disk)           \
+	X(volume)         \
+	X(connections)    \
+	X(postgres)       \
+	X(nfs)            \
+	X(bind)           \
+	X(probe_port)
+
+#define DECLARE_TYPE(name) extern const struct resource_type resource_##name;
+RESOURCE_TYPES(DECLARE_TYPE)
+#undef DECLARE_TYPE
 /* All resource types, in a NULL-terminated array. */
 extern const struct resource_type *const resource_types[];
 

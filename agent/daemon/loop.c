@@ -371,7 +371,6 @@ static void execute_core_action(struct agent *agent, const struct core_action *a
 		break;
 	case CORE_ACTION_LEASE:
 		agent->config_txn->survives_restart = datapath_set_lease(&agent->bpf, action);
-		bgp_client_publish_lease(agent->prereqs.bgp);
 		hot_restart_record_lease(agent->hot_restart, action->lease.number,
 					 action->lease.until, agent->config_txn->survives_restart);
 		break;

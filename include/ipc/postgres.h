@@ -41,7 +41,7 @@ struct postgres_peer {
 	bool unusable;	     /* The peer's replica must be repaired before it can stream. */
 	bool out_of_service; /* The node is in standby or maintenance mode, and takes no groups. */
 	bool is_successor;   /* A failover could choose this peer, and it has disk space. */
-	/* Bit k: no heartbeats pass on the link of addresses[k], but they do on another one (U59). */
+	/* Bit k: heartbeats pass on another link, but not on that of addresses[k] (U59). */
 	uint8_t dead_links;
 };
 

@@ -21,6 +21,12 @@ ENTRY(.name = "routed", .type = &fip_routed_type, PRIV_AT(net_fip_config, routed
 	     "the group after at least a second. The key excludes `source`, `virtual_mac`, "
 	     "another `interface`, and an arbiter as the tie-breaker. See "
 	     "`/usr/share/doc/holdfast/bgp.md`."))
+ENTRY(.name = "unannounced", .type = &fip_unannounced_type, PRIV_AT(net_fip_config, unannounced),
+      .help = "Never announces the address or answers for it, as behind a load balancer.",
+      MANUAL("It is added to `lo`, and not checked for duplicates. For IPv4, the start sets the "
+	     "sysctls `net.ipv4.conf.all.arp_ignore` to 1 and `arp_announce` to 2. Set `uplinks` "
+	     "to watch the clients' network. The key excludes `routed`, and all that `routed` "
+	     "excludes."))
 ENTRY(KEY("check", duration_ms), PRIV_AT(net_fip_config, check_ms), .live = true,
       .max = SECONDS(10), .default_value = "300ms",
       .help = "How long to probe for a duplicate address before the start; 0 is never.",

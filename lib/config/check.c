@@ -851,6 +851,7 @@ static void check_parsed_parts(const struct config *config, unsigned int parts,
 	config_check_each_field(config, CONFIG_RESOURCE, validate_field_by_value_type, report);
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		check_isolation(config, &config->resources[i], report);
+		config_check_start_order(config, &config->resources[i], report);
 		if (config->resources[i].type->check)
 			config->resources[i].type->check(config, i, report);
 	}

@@ -182,6 +182,14 @@ bool config_check_cycle(const struct config *config, enum config_section section
  * the file is kept wherever the dependencies allow.
  */
 void config_sort_resources(struct config *config, struct config_report *report);
+/*
+ * Finds the resources of a group that one which starts last must wait for: those on which no other
+ * resource depends. Returns their number, of which `ret` holds at most DEPS_MAX.
+ */
+unsigned int config_find_last_dependencies(const struct config *config, uint16_t group,
+					   uint16_t ret[static DEPS_MAX]);
+void config_check_start_order(const struct config *config, const struct resource_config *resource,
+			      struct config_report *report);
 /* Fills in config->databases. Call it after the resources have been sorted. */
 void config_collect_databases(struct config *config, struct config_report *report);
 /* Sets each timing value that the file leaves unset to a default derived from `detection_us`. */

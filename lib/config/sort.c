@@ -104,15 +104,17 @@ static bool are_dependencies_placed(const struct resource_config *resource,
 /*
  * Appends to the start order the first resource of the group whose dependencies are already in that
  * order. Returns false if no resource is left. Always taking the first eligible resource preserves
- * the order of the file wherever the dependencies allow.
+ * the order of the file wherever the dependencies allow. Only with `last` are the resources that
+ * start last eligible.
  */
-static bool place_next_resource(const struct config *config, uint16_t group,
+static bool place_next_resource(const struct config *config, uint16_t group, bool last,
 				struct sequence *sequence)
 {
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		const struct resource_config *resource = &config->resources[i];
 
 		if (resource->group != group || sequence->placed[i] ||
+		    (resource->type->starts_last && !last) ||
 		    !are_dependencies_placed(resource, sequence))
 			continue;
 		sequence->placed[i] = true;
@@ -144,7 +146,8 @@ void config_sort_resources(struct config *config, struct config_report *report)
 	    config_check_cycle(config, CONFIG_RESOURCE, "depends", report))
 		return;
 	for (uint16_t group = 0; group < config->n_groups; group++)
-		while (place_next_resource(config, group, &sequence))
+		while (place_next_resource(config, group, false, &sequence) ||
+		       place_next_resource(config, group, true, &sequence))
 			;
 	sorted = calloc(sequence.n + 1U, sizeof *sorted);
 	if (!sorted) {
@@ -158,6 +161,54 @@ void config_sort_resources(struct config *config, struct config_report *report)
 		sort_dependency_indexes(&sorted[i]);
 	}
 	memcpy(config->resources, sorted, sequence.n * sizeof *sorted);
+}
+
+/* ---- resources that start last ---- */
+
+/*
+ * These dependencies are given only to the core. In the configuration, they would make each new
+ * resource of the group a change of the resource that starts last.
+ */
+unsigned int config_find_last_dependencies(const struct config *config, uint16_t group,
+					   uint16_t ret[static DEPS_MAX])
+{
+	bool is_needed[RESOURCES_MAX] = {false};
+	unsigned int n = 0;
+
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+
+		for (uint8_t k = 0; !r->type->starts_last && k < r->n_deps; k++)
+			is_needed[r->deps[k]] = true;
+	}
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		const struct resource_config *r = &config->resources[i];
+
+		if (r->group != group || r->type->starts_last || is_needed[i])
+			continue;
+		if (n < DEPS_MAX)
+			ret[n] = i;
+		n++;
+	}
+	return n;
+}
+
+void config_check_start_order(const struct config *config, const struct resource_config *r,
+			      struct config_report *report)
+{
+	uint16_t deps[DEPS_MAX];
+
+	for (uint8_t k = 0; k < r->n_deps; k++)
+		if (config->resources[r->deps[k]].type->starts_last)
+			config_error(report, CONFIG_RESOURCE, r,
+				     "resource \"%s\" starts last. Remove it from depends",
+				     config->resources[r->deps[k]].name);
+	if (r->type->starts_last &&
+	    config_find_last_dependencies(config, r->group, deps) > DEPS_MAX)
+		config_error(report, CONFIG_RESOURCE, r,
+			     "it can wait for at most %d resources on which no other resource "
+			     "depends. Use depends to chain some resources of the group",
+			     DEPS_MAX);
 }
 
 /* ---- nested mounts ---- */

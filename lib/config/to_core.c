@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define OFFLOAD_US		(250 * USEC_PER_MSEC)
 #define OFFLOAD_INTERVAL_MAX_US (20 * USEC_PER_MSEC)
@@ -263,6 +264,13 @@ static void objects_to_core(const struct config *config, struct core_config *ret
 						      config->resources[i].stop_final == FINAL_NONE;
 	}
 	config_derive_purposes(config, ret);
+	for (uint16_t i = 0; i < config->n_resources; i++) {
+		struct core_resource_config *r = &ret->resources[i];
+
+		if (config->resources[i].type && config->resources[i].type->starts_last)
+			r->n_deps = (uint8_t)MIN(
+				config_find_last_dependencies(config, r->group, r->deps), DEPS_MAX);
+	}
 	for (uint16_t i = 0; i < config->n_monitors; i++)
 		monitor_to_core(config, &config->monitors[i], &ret->monitors[i]);
 	for (uint16_t i = 0; i < config->n_groups; i++)

@@ -3,9 +3,12 @@
 #include "lib/net/loopback.h"
 
 #include "lib/net/netlink.h"
+#include "lib/util/file.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/if_addr.h>
+#include <string.h>
 
 struct ip_list {
 	struct net_ip *ips;
@@ -60,4 +63,24 @@ int loopback_remove_address(const struct net_ip *ip)
 	int r = netlink_open_requests(&netlink);
 
 	return r < 0 ? r : netlink_address_delete(&netlink, &entry);
+}
+
+/* `accepted` lists the sufficient values, which have one digit each. The first one is written. */
+static int require_sysctl(const char *path, const char *accepted)
+{
+	_cleanup_close_ int fd = -1;
+	char value[16];
+
+	if (file_read_line(path, value, sizeof value) && strlen(value) == 1 &&
+	    strchr(accepted, *value))
+		return 0;
+	fd = open(path, O_WRONLY | O_CLOEXEC);
+	return fd < 0 ? -errno : file_write_all(fd, accepted, 1);
+}
+
+int loopback_hide_from_arp(void)
+{
+	int r = require_sysctl("/proc/sys/net/ipv4/conf/all/arp_ignore", "128");
+
+	return r < 0 ? r : require_sysctl("/proc/sys/net/ipv4/conf/all/arp_announce", "2");
 }

@@ -18,5 +18,10 @@
 _must_check_ int loopback_list_expiring_addresses(struct net_ip **ret);
 /* Removes a /32 or /128 address. Returns 0, -EADDRNOTAVAIL if it is absent, or another -errno. */
 _must_check_ int loopback_remove_address(const struct net_ip *ip);
+/*
+ * Sets the sysctls that keep the loopback addresses of this node out of ARP on all interfaces,
+ * unless they do so already. Returns 0 or -errno.
+ */
+_must_check_ int loopback_hide_from_arp(void);
 
 #endif

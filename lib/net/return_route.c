@@ -44,7 +44,7 @@ int return_route_find_missing(struct return_routes *routes, const struct net_fip
 	struct return_route_table *table = fip->family == AF_INET ? &routes->ipv4 : &routes->ipv6;
 	bool has_default = false;
 
-	if (fip->routed || fip->n_routes)
+	if (net_fip_is_on_loopback(fip) || fip->n_routes)
 		return 0;
 	if (!table->is_read)
 		table->is_complete = netlink_scan_routes(fip->family, 0, add_route, table) >= 0;

@@ -8,9 +8,9 @@
 
 #include <assert.h>
 
-/* The drivers. lib/resource/drivers.c has the table of them. */
-extern const struct resource_driver fip_driver, exec_driver, systemd_driver, ocf_driver,
-	disk_driver, volume_driver, connections_driver, postgres_driver, nfs_driver, bind_driver;
+#define DECLARE_DRIVER(name) extern const struct resource_driver name##_driver;
+RESOURCE_TYPES(DECLARE_DRIVER)
+#undef DECLARE_DRIVER
 
 #define CONNECTIONS_PROGRAM "holdfast-connections"
 

@@ -2,8 +2,6 @@
 /* The table of all resource drivers. */
 #include "lib/resource/driver.h"
 
-const struct resource_driver *const resource_drivers[] = {
-	&fip_driver,	&exec_driver,	     &systemd_driver,  &ocf_driver, &disk_driver,
-	&volume_driver, &connections_driver, &postgres_driver, &nfs_driver, &bind_driver,
-	NULL,
-};
+#define DRIVER_ADDRESS(name) &name##_driver,
+
+const struct resource_driver *const resource_drivers[] = {RESOURCE_TYPES(DRIVER_ADDRESS) NULL};

@@ -2,6 +2,7 @@
 /* Driver for floating IPs. */
 #include "lib/resource/driver.h"
 
+#include "lib/net/loopback.h"
 #include "lib/resource/fip_routed.h"
 #include "lib/util/clock.h"
 #include "lib/util/log.h"
@@ -233,11 +234,30 @@ static bool fail_if_interface_missing(const struct resource_command *cmd)
 	return true;
 }
 
+/*
+ * By default, Linux answers ARP requests for any of its addresses on any interface, and puts a
+ * packet's source address into its own requests. IPv6 does neither. Returns true after a failure.
+ */
+static bool fail_if_arp_reveals_address(const struct resource_command *cmd)
+{
+	const struct net_fip_config *fip = cmd->priv;
+	int r = fip->unannounced && fip->family == AF_INET ? loopback_hide_from_arp() : 0;
+	char text[EVENT_TEXT_SIZE];
+
+	if (r >= 0)
+		return false;
+	(void)snprintf(text, sizeof text, "cannot set the sysctls arp_ignore and arp_announce: %s",
+		       strerror(-r));
+	resources_report_driver_outcome(cmd->resources, cmd->number, false, text);
+	return true;
+}
+
 static int start_stop_fip(const struct resource_command *cmd)
 {
 	if (cmd->stop)
 		return stop_fip(cmd);
-	return fail_if_interface_missing(cmd) ? 0 : start_fip(cmd);
+	return fail_if_interface_missing(cmd) || fail_if_arp_reveals_address(cmd) ? 0
+										  : start_fip(cmd);
 }
 
 static int abort_fip_start(const struct resource_command *cmd)

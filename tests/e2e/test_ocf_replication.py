@@ -624,7 +624,7 @@ def test_primary_leaves_a_dead_client_port(use_cluster, kind):
     c.cli(WITNESS, 'group', 'move', 'app', primary, '--wait')
     move_ms = (time.monotonic() - began) * 1000
     report(f'dead client port: {port_ms:.0f} ms, planned move: {move_ms:.0f} ms')
-    check_duration(port_ms, move_ms + 4000, 'the detection of the dead port, and the move')
+    check_duration(port_ms, 2 * move_ms + 2000, 'the detection of the dead port, and the move')
 
 
 @pytest.mark.slow

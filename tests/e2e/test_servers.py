@@ -35,11 +35,12 @@ class StockServers(Servers, StockReadmeCluster):
         """The nodes are containers in a virtual machine, and pass for physical ones."""
         terminals = []
         for node in self.names:
-            code = terminals and terminals[0].expect(r'code: (\S+)\s')[1]
+            code = terminals[0].expect(r'code: (\S+)\s')[1] if terminals else None
             options = ' --machine physical' if node in self.daemons else ''
             terminals.append(self.terminal(node, guide.custom().strip() + options))
             answers = {'code': code, 'password': node in self.daemons and 'secret'}
             answers = {question: answer for question, answer in answers.items() if answer}
+            terminals[-1].child.timeout = 60
             while answers:
                 question = terminals[-1].expect(f'(?i)({"|".join(answers)})[^\n]*: $')[1]
                 terminals[-1].child.sendline(answers.pop(question.lower()))

@@ -21,7 +21,8 @@ EXCLUDED_KEYS = {
     ),
     'needs disks, a database, conntrackd or a router, which no rig has': (
         'quorum_disk resources/disk resources/nfs resources/volume resources/postgres '
-        'resources/bind resources/connections groups.standby_of resources/fip.routed'
+        'resources/bind resources/connections groups.standby_of resources/fip.routed '
+        'resources/fip.unannounced'
     ),
 }
 
@@ -29,6 +30,7 @@ EXCLUDED_KEYS = {
 SPARES = {
     'resources/fip': 'address = "10.0.0.103/24";',
     'resources/exec': f'start = {TRUE}; stop = {TRUE};',
+    'resources/probe_port': 'port = 9200;',
     'resources/systemd': 'unit = "spare@a.service";',
     'resources/ocf': 'agent = "soak:spare"; parameters = { name = "spare"; };',
     'monitors/disk': 'path = "/var";',
@@ -87,6 +89,7 @@ VALUES = {
     'resources': '''name = "other"; type = "exec"; comment = "a"; depends = "spare-ip";
         start_retries = 1; stop_retries = 1; failovers = 1; on_start_failure = "stop-group";
         on_stop_failure = "reboot"; final_action_on_last_node = true;''',
+    'resources/probe_port': f'{TIMEOUTS} port = 9201;',
     'resources/fip': f'''{TIMEOUTS} address = "10.0.0.104/24"; interface = "eth0"; check = "90ms";
         virtual_mac = "00:00:5e:00:01:33"; refresh = "9s"; uplinks = [ "eth1" ];
         link_timeout = "1s"; source = true; reset_connections = false;

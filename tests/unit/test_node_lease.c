@@ -163,10 +163,11 @@ TEST(bgp_helper_follows_the_lease_without_the_datapath, setup)
 	bgp_client_run_timers(client, clock_boottime());
 	assert_false(hb_lease_is_valid(fake.helper_lease, clock_boottime()));
 	(void)set_lease(1, until);
-	bgp_client_publish_lease(client);
 	assert_int_equal(hb_lease_get_daemon_expiry(fake.helper_lease).us, until.us);
 	(void)hb_lease_close(fake.helper_lease);
 	(void)bgp_client_free(client);
+	datapath.shared_lease = hb_lease_close(datapath.shared_lease);
+	(void)close(datapath.shared_lease_fd);
 }
 
 TEST(lease_is_enforced_only_with_the_filter_on_every_interface, setup)

@@ -3,7 +3,6 @@
 #include "agent/daemon/node/bgp_client.h"
 
 #include "agent/daemon/supervise.h"
-#include "include/hb_lease.h"
 #include "include/ipc/bgp.h"
 #include "lib/util/clock.h"
 #include "lib/util/errmsg.h"
@@ -22,15 +21,12 @@
 
 struct bgp_client {
 	struct daemon_context *ctx;
-	const struct bpf_datapath *bpf;
+	struct bpf_datapath *bpf;
 	ha_time *check_at;
 	struct supervised_helper process;
 	char program[PATH_MAX], run_directory[PATH_MAX];
 	char *argv[4];
 	struct bgp_settings settings;
-	/* Without the BPF datapath, the lease is shared through this memory file. */
-	struct hb_lease *lease;
-	int lease_fd;
 	bool has_report;
 	struct bgp_report report;
 	ha_time report_due; /* the helper is restarted if it has not reported by then */
@@ -53,27 +49,10 @@ static void collect_settings(struct bgp_client *c)
 	}
 }
 
-void bgp_client_publish_lease(struct bgp_client *c)
-{
-	if (c->lease)
-		hb_lease_publish(c->lease, c->bpf->lease_until);
-}
-
-/* Returns the descriptor from which the guard reads the lease, or -errno. */
-static int get_lease_fd(struct bgp_client *c)
-{
-	if (c->bpf->programs)
-		return hb_lease_get_map_fd(c->bpf->programs);
-	if (!c->lease)
-		c->lease_fd = hb_lease_create(&c->lease);
-	bgp_client_publish_lease(c);
-	return c->lease_fd;
-}
-
 static int send_settings(void *userdata)
 {
 	struct bgp_client *c = userdata;
-	int fd = get_lease_fd(c);
+	int fd = datapath_share_lease(c->bpf);
 
 	c->report_due = ha_time_add(clock_boottime(), SILENCE_LIMIT_US);
 	return fd < 0 ? fd
@@ -130,7 +109,7 @@ static void on_helper_exited(void *userdata, uint64_t pause_us, const char *why)
 	*c->check_at = clock_boottime();
 }
 
-int bgp_client_new(struct daemon_context *ctx, const struct bpf_datapath *bpf, ha_time *check_at,
+int bgp_client_new(struct daemon_context *ctx, struct bpf_datapath *bpf, ha_time *check_at,
 		   struct bgp_client **ret)
 {
 	struct bgp_client *c = calloc(1, sizeof *c);
@@ -140,7 +119,6 @@ int bgp_client_new(struct daemon_context *ctx, const struct bpf_datapath *bpf, h
 	c->ctx = ctx;
 	c->bpf = bpf;
 	c->check_at = check_at;
-	c->lease_fd = -1;
 	c->report_due = HA_TIME_NEVER;
 	c->argv[0] = c->program;
 	c->argv[1] = (char *)"watch";
@@ -170,8 +148,6 @@ struct bgp_client *bgp_client_free(struct bgp_client *c)
 	if (!c)
 		return NULL;
 	supervise_close_socket(&c->process);
-	(void)hb_lease_close(c->lease);
-	cleanup_closep(&c->lease_fd);
 	free(c);
 	return NULL;
 }

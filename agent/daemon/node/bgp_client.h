@@ -15,7 +15,7 @@ struct bgp_client;
  * Creates the client, which keeps the pointers but does not own them. When the report changes, the
  * client sets *check_at to the present time. Returns 0 or -ENOMEM.
  */
-_must_check_ int bgp_client_new(struct daemon_context *ctx, const struct bpf_datapath *bpf,
+_must_check_ int bgp_client_new(struct daemon_context *ctx, struct bpf_datapath *bpf,
 				ha_time *check_at, struct bgp_client **ret);
 /* Frees `client`, which may be NULL. Returns NULL. */
 struct bgp_client *bgp_client_free(struct bgp_client *client);
@@ -23,8 +23,6 @@ struct bgp_client *bgp_client_free(struct bgp_client *client);
 ha_time bgp_client_deadline(const struct bgp_client *client);
 void bgp_client_run_timers(struct bgp_client *client, ha_time now);
 void bgp_client_reload(struct bgp_client *client);
-/* Passes the lease on to the guard. Call this after datapath_set_lease(). */
-void bgp_client_publish_lease(struct bgp_client *client);
 
 /*
  * Checks whether the route to a routed floating IP is announced, or would be if this node held the

@@ -163,6 +163,11 @@ void datapath_stop(struct bpf_datapath *datapath)
 	if (datapath->programs && datapath->lease_until.us)
 		hb_bpf_set_lease(datapath->programs, datapath->lease_number + 1, HA_TIME_ZERO, 0,
 				 0);
+	if (datapath->shared_lease) {
+		hb_lease_publish(datapath->shared_lease, HA_TIME_ZERO);
+		datapath->shared_lease = hb_lease_close(datapath->shared_lease);
+		(void)close(datapath->shared_lease_fd);
+	}
 	datapath->attacher = attacher_free(datapath->attacher);
 	datapath->programs =
 		hb_bpf_free(datapath->programs); /* attached programs stay attached (K10) */
@@ -271,6 +276,8 @@ bool datapath_set_lease(struct bpf_datapath *datapath, const struct core_action 
 {
 	datapath->lease_until = action->lease.until;
 	datapath->lease_number = action->lease.number;
+	if (datapath->shared_lease)
+		hb_lease_publish(datapath->shared_lease, action->lease.until);
 	if (!datapath->programs)
 		return false;
 	datapath_update_votes(datapath);
@@ -278,6 +285,17 @@ bool datapath_set_lease(struct bpf_datapath *datapath, const struct core_action 
 	hb_bpf_set_lease(datapath->programs, action->lease.number, action->lease.until,
 			 action->lease.epoch, action->lease.installed);
 	return !attacher_get_problem(datapath->attacher, 0);
+}
+
+int datapath_share_lease(struct bpf_datapath *datapath)
+{
+	if (datapath->programs)
+		return hb_lease_get_map_fd(datapath->programs);
+	if (!datapath->shared_lease)
+		datapath->shared_lease_fd = hb_lease_create(&datapath->shared_lease);
+	if (datapath->shared_lease)
+		hb_lease_publish(datapath->shared_lease, datapath->lease_until);
+	return datapath->shared_lease_fd;
 }
 
 void datapath_update_delegations(struct bpf_datapath *datapath, struct core_event *ret)

@@ -12,6 +12,7 @@
 #include "agent/daemon/context.h"
 #include "agent/daemon/node/bpf_attacher.h"
 #include "include/hb_bpf.h"
+#include "include/hb_lease.h"
 
 struct resources;
 
@@ -27,6 +28,9 @@ struct bpf_datapath {
 	uint64_t sequence;   /* sequence number of the last heartbeat */
 	ha_time lease_until; /* end of the lease, as last set by the core */
 	uint64_t lease_number;
+	/* Without `programs`, other processes read the lease from this memory file; or NULL. */
+	struct hb_lease *shared_lease;
+	int shared_lease_fd;
 	ha_time check_at; /* time of the next check of the interfaces */
 	/* some removed floating IPs are still filtered; see datapath_prune_retired_fips() */
 	bool retains;
@@ -95,6 +99,8 @@ void datapath_update_votes(struct bpf_datapath *datapath);
  */
 bool datapath_set_lease(struct bpf_datapath *datapath, const struct core_action *action);
 void datapath_update_delegations(struct bpf_datapath *datapath, struct core_event *ret);
+/* Returns a descriptor for hb_lease_open(), which `datapath` owns, or -errno. */
+_must_check_ int datapath_share_lease(struct bpf_datapath *datapath);
 /* Records that the heartbeat `v` was sent. */
 void datapath_on_heartbeat_sent(struct bpf_datapath *datapath, const struct heartbeat *v,
 				ha_time now);

@@ -248,6 +248,22 @@ static uint8_t find_links_on_interface(const struct prereqs *prereqs, int interf
 	return links;
 }
 
+/* Only its uplinks tell on which networks the packets for an unannounced address arrive. */
+static uint8_t find_client_links(const struct prereqs *prereqs, const struct net_fip_config *fip,
+				 int interface)
+{
+	uint8_t links = 0;
+
+	if (!fip->unannounced)
+		return find_links_on_interface(prereqs, interface);
+	for (char *const *name = fip->uplinks; name && *name; name++) {
+		const int uplink = net_interface_by_name(prereqs->net, *name);
+
+		links |= uplink > 0 ? find_links_on_interface(prereqs, uplink) : 0;
+	}
+	return links;
+}
+
 /*
  * Checks the prerequisites of floating IP `i` and adds the result to `finding`. `here` is true if
  * the resource's group runs on this node, or is about to.
@@ -304,7 +320,7 @@ static void check_fip_prereqs(struct prereqs *prereqs, uint16_t i, bool here, ha
 	record_outage_duration(&prereqs->reach[i], here, now, finding);
 	/* A lost carrier has the grace period that link_timeout gives it. */
 	if (error >= 0 && !r->fip->routed && r->fip->link_timeout_us && !prereqs->reach[i].lost)
-		finding->client_links |= find_links_on_interface(prereqs, place.link);
+		finding->client_links |= find_client_links(prereqs, r->fip, place.link);
 	if (is_fip_unreachable(prereqs, i, here, now)) {
 		describe_link_loss(&prereqs->reach[i], r, &place, text);
 		record_unreachable(prereqs, i, text, finding);

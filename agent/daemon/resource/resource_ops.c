@@ -167,6 +167,13 @@ static int offer_lease_filter(char ret_path[static PATH_MAX], char errmsg[static
 	return r;
 }
 
+static int get_lease_fd(void *userdata)
+{
+	struct agent *agent = userdata;
+
+	return datapath_share_lease(&agent->bpf);
+}
+
 static uint64_t get_lease_generation(void *userdata)
 {
 	const struct agent *agent = userdata;
@@ -230,6 +237,7 @@ int resource_ops_init(struct agent *agent)
 		.instance = get_clone_instance_input,
 		.unprotect = unprotect_fip,
 		.get_lease_filter = offer_lease_filter,
+		.get_lease_fd = get_lease_fd,
 		.get_lease_generation = get_lease_generation,
 		.confine = confine_this_process,
 		.check_isolation = confine_check_main,

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The resource type fip: a floating IP. */
 #include "include/resource_type.h"
-#include "lib/config/resource/fip_routed.h"
+#include "lib/config/resource/fip_loopback.h"
 #include "lib/config/resource/fip_virtual_mac.h"
 #include "lib/util/parse.h"
 

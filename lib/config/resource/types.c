@@ -2,16 +2,6 @@
 /* The table of all resource types. */
 #include "include/resource_type.h"
 
-const struct resource_type *const resource_types[] = {
-	&resource_fip,
-	&resource_exec,
-	&resource_systemd,
-	&resource_ocf,
-	&resource_disk,
-	&resource_volume,
-	&resource_connections,
-	&resource_postgres,
-	&resource_nfs,
-	&resource_bind,
-	NULL,
-};
+#define TYPE_ADDRESS(name) &resource_##name,
+
+const struct resource_type *const resource_types[] = {RESOURCE_TYPES(TYPE_ADDRESS) NULL};
