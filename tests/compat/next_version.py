@@ -17,8 +17,7 @@ MARKER = 'NEXTWIRE'  # the contents of the new heartbeat section
 SOURCES = 'Makefile agent cli hb include lib fence disk rest packaging'.split()
 SOURCES += ['tests/tests.mk', 'tests/long.mk']
 PROGRAMS = ['holdfastd', 'holdfast', 'holdfast-manager', 'holdfast-channel', 'holdfast-tool']
-PROGRAMS += ['holdfast-operation']
-PROGRAMS += ['holdfast-tcp']
+PROGRAMS += ['holdfast-operation', 'holdfast-tcp']
 
 # Each entry is a file, a pattern that must occur in it, and the replacement.
 CHANGES = [

@@ -564,13 +564,13 @@ def test_config_warnings_appear_in_status(use_cluster):
     check(all(part in out for part in (*parts, 'group empty added')), out)
     c.wait('both warnings', lambda: len(warned()) == 2)
     c.wait_config_applied(1)
-    c.for_all('holdfast')  # this copy of the CLI has no holdfast-tool next to it
+    c.for_all('holdfast', 'holdfast-operation')  # no holdfast-tool is next to these
     with open(f'{c.dir}/base.conf', 'w', encoding='utf-8') as f:
         f.write(base)
     outcome = sh(
         f'{c.dir}/holdfast', '--socket', c.socket('n1'), 'config', 'apply', f.name, '--yes'
     )
-    check('cannot compare the file' in outcome.stderr, outcome)
+    check('group empty removed' in outcome.stdout, outcome)
     c.wait('their end', lambda: not warned())
 
 

@@ -26,7 +26,7 @@ from test_status_reasons import wait_status_reason
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-PROGRAMS = [*next_version.PROGRAMS, 'holdfast-work']
+PROGRAMS = sorted({*next_version.PROGRAMS, 'holdfast-work'} - {'holdfast-operation'})
 
 
 def build_previous_release():
@@ -42,14 +42,15 @@ def build_previous_release():
         pytest.skip('there is no git history to build the previous release from')
     if not all(os.path.exists(f'{top}/build/bin/{name}') for name in PROGRAMS):
         os.makedirs(top, exist_ok=True)
-        lib.sh('sh', '-c', f'git -C {lib.TOP} archive {commit} | tar -x -C {top}')
+        lib.sh('sh', '-c', f'git -C {lib.TOP} archive {commit} | tar -x --skip-old-files -C {top}')
         environment = {
             k: v
             for k, v in os.environ.items()
             if k not in ('BUILD', 'MAKEFLAGS', 'MFLAGS', 'MAKELEVEL')
         }
         targets = [f'build/bin/{name}' for name in PROGRAMS]
-        lib.sh('nice', 'make', '-s', 'OPT=-O0', *targets, cwd=top, env=environment)
+        make = ['nice', 'make', '-s', 'OPT=-O0', *targets]
+        lib.sh('flock', top, *make, cwd=top, env=environment)  # Tests run in parallel.
     return f'{top}/build/bin'
 
 
