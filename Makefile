@@ -86,14 +86,14 @@ archive   = $(B)/lib/lib$(subst /,-,$(1:lib/%=%)).a
 CORE     := agent/core $(addprefix agent/core/,fence group membership placement quorum replica site witness) lib/events
 DAEMON   := agent/daemon $(addprefix agent/daemon/,api fence node peer resource site storage trace)
 MANAGER  := agent/manager agent/manager/report
-OPERATIONS := agent/operations agent/operations/settings
+OPERATIONS := agent/operations $(addprefix agent/operations/,postgres service settings)
 DRIVERS  := $(addprefix agent/drivers/,bgp nfs ocf postgres postgres/admin)
 HELPERS  := $(addprefix agent/helpers/,admin channel etcd monitor site tcp worker)
 HB       := hb/loader hb/udp hb/wire
 DISK     := disk/fs disk/quorum disk/scsi
 CONFIG   := lib/config lib/config/resource
 RESOURCE := lib/resource lib/resource/inspect
-CLI      := cli cli/commands cli/render cli/service lib/service lib/status
+CLI      := cli cli/commands cli/render lib/service lib/status
 TOOL     := cli/tool agent/operations/steps agent/helpers/observer cli/simulate cli/archive
 MODULES  := $(addprefix lib/,collect ipc net proc proxy site startup store util varlink x509) $(CONFIG) $(RESOURCE) \
             $(CORE) $(DAEMON) $(MANAGER) $(OPERATIONS) $(DRIVERS) $(HELPERS) $(HB) $(DISK) disk/volume fence/agents fence/run \
@@ -211,7 +211,7 @@ $(B)/bin/holdfast-ocf: $(B)/obj/agent/drivers/ocf/main.o $(call lib,agent/driver
 	$(call own_link,$(call pkg,--libs libsystemd jansson))
 $(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) lib/service $(addprefix lib/,collect net proc store util varlink) $(CONFIG) $(RESOURCE) fence/run hb/wire $(CORE))
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle libbpf) $(EXPAT_LIBS) $(ZLIB_LIBS))
-$(B)/bin/holdfast-operation: $(B)/obj/agent/operations/main.o $(call lib,$(OPERATIONS) $(addprefix lib/,net proc util varlink) $(CONFIG) hb/wire $(CORE))
+$(B)/bin/holdfast-operation: $(B)/obj/agent/operations/main.o $(call lib,$(OPERATIONS) $(addprefix lib/,net proc service util varlink) $(CONFIG) hb/wire $(CORE))
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle) $(EXPAT_LIBS))
 $(B)/bin/holdfast-import: cli/import/holdfast-import # loads its modules from its own directory
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@

@@ -293,8 +293,9 @@ json_t *call_get_status(struct cli *cli)
 
 const json_t *call_get_status_with_services(struct cli *cli, uint64_t timeout_us)
 {
-	json_t *parameters = json_pack("{s:[s, s, s, s, s, s, s]}", "lists", "nodes", "groups",
-				       "resources", "monitors", "volumes", "databases", "services");
+	json_t *parameters =
+		json_pack("{s:[s, s, s, s, s, s, s, s]}", "lists", "nodes", "groups", "resources",
+			  "monitors", "volumes", "databases", "services", "check_urls");
 
 	return json_object_get(call_agent(cli, "GetStatus", parameters, timeout_us), "status");
 }

@@ -239,7 +239,7 @@ cli_function cli_volume_create, cli_volume_resize, cli_volume_snapshot, cli_volu
 	cli_volume_unpair;
 cli_function cli_config_check, cli_config_apply, cli_config_export, cli_config_diff,
 	cli_config_show;
-cli_function cli_service_add, cli_service_remove, cli_service_check, cli_service_sync;
+cli_function cli_service_add, cli_service_check, cli_service_sync;
 cli_function cli_service_list, cli_service_restart, cli_set;
 cli_function cli_token_create, cli_token_list, cli_token_revoke;
 cli_function cli_postgres_create, cli_postgres_promote, cli_postgres_set, cli_postgres_reset;

@@ -262,6 +262,7 @@ static const struct cli_option service_add_options[] = {
 	{"manual-mode", 0, NULL,
 	 "on two machines: fail over only on command, and not by the arbiter"},
 	{"dry-run", 0, NULL, "check all nodes and show the plan without changing anything"},
+	{"verbose", 0, NULL, "show the details of the plan, with each new key"},
 	{"timeout", 0, "TIME", "stop waiting for the start after TIME (default 5m)"},
 	YES_OPTION,
 	{0},
@@ -601,8 +602,8 @@ const struct cli_command cli_commands[] = {
 	 "stopped. A failure or Ctrl-C undoes all changes.",
 	 service_add_options, cli_service_add, NULL},
 	{"service remove", "SERVICE", 1, 1, "stop a systemd service and remove it from the cluster",
-	 "Also removes the address, disk and health check that 'service add' has created.",
-	 service_remove_options, cli_service_remove, NULL},
+	 "Also removes its addresses, disks and monitors, unless another service needs them.",
+	 service_remove_options, cli_run_operation, NULL},
 	{"service check", "NAME", 1, 1, "compare the standbys of a service with its owner",
 	 "NAME is a unit or a group. Also rehearses the start on each standby. "
 	 "Exit status: 0 no unaccepted findings, 1 otherwise.",

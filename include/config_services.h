@@ -13,6 +13,8 @@
 #define SERVICE_MAIN_SUFFIX    "-service"
 #define SERVICE_FURTHER_SUFFIX "-unit" /* followed by a digit, for each unit but the main one */
 #define SERVICE_ADDRESS_SUFFIX "-ip"
+#define SERVICE_DISK_SUFFIX    "-disk"
+#define SERVICE_BIND_SUFFIX    "-dir" /* followed by a number */
 #define SERVICE_CHECK_SUFFIX   "-check"
 #define SERVICE_ALIVE_SUFFIX   "-alive" /* the monitor of a unit's containers */
 
@@ -20,6 +22,11 @@
 
 struct config_service {
 	char name[SERVICE_NAME_SIZE];
+	/*
+	 * The key service_id, which outlasts a change of any name, or "". If a service has one, all
+	 * nodes can read the key `service`.
+	 */
+	char id[NAME_SIZE];
 	uint16_t group;
 	uint16_t resource; /* the main resource, or UINT16_MAX if the service is a whole group */
 	bool shares_group; /* The group has another service. */
@@ -34,6 +41,19 @@ bool config_next_service(const struct config *config, size_t *cursor, struct con
 bool config_find_service(const struct config *config, const char *name, struct config_service *ret);
 /* Describes a whole group as one service, even if it has several. */
 struct config_service config_group_as_service(const struct config *config, uint16_t group);
+/* Returns the key `service` for a new part of the service, or NULL if it must have none. */
+static inline const char *config_service_get_record(const struct config_service *service)
+{
+	return *service->id ? service->name : NULL;
+}
+/* `resource` must be a systemd resource. */
+struct config_service config_get_service_of_unit(const struct config *config, uint16_t resource);
+/* Whether the object is removed with the service, unless another resource needs it. */
+bool config_service_owns_resource(const struct config *config, const struct config_service *service,
+				  uint16_t resource);
+bool config_service_owns_monitor(const struct config *config, const struct config_service *service,
+				 uint16_t monitor);
+/* Whether the service owns the resource or uses it. */
 bool config_service_has_resource(const struct config *config, const struct config_service *service,
 				 uint16_t resource);
 /* Whether the resource is the main unit or a further one. The service must have a main resource. */
@@ -43,6 +63,10 @@ bool config_service_has_unit(const struct config *config, const struct config_se
 bool config_resource_runs_unit(const struct resource_config *resource, const char *name);
 bool config_service_has_monitor(const struct config *config, const struct config_service *service,
 				uint16_t monitor);
+/* Whether `service add` has put a unit into the group. */
+bool config_is_group_of_added_service(const struct config *config, uint16_t group);
+/* Reports records that contradict each other. */
+void config_check_services(const struct config *config, struct config_report *report);
 /*
  * Returns what keeps a resource from running on two nodes: "isolation", "watchdog", "fencing",
  * "replication" for a database, "lease" as for an address, "clone" if it may do so, or "none".

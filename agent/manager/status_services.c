@@ -58,7 +58,7 @@ static void add_resources(const struct config *config, const struct config_servi
 }
 
 static void add_monitors(const struct config *config, const struct config_service *from,
-			 struct status_service *service)
+			 bool shows_urls, struct status_service *service)
 {
 	for (uint16_t i = 0; i < config->n_monitors; i++) {
 		_cleanup_free_ char *check = NULL;
@@ -67,7 +67,9 @@ static void add_monitors(const struct config *config, const struct config_servic
 			continue;
 		check = exit_if_null(config_describe_check(&config->monitors[i]));
 		append_text(service->monitors, config->monitors[i].name);
-		append_text(service->checks, check);
+		append_text(service->checks, shows_urls && config->monitors[i].url
+						     ? config->monitors[i].url
+						     : check);
 	}
 }
 
@@ -112,11 +114,16 @@ json_t *status_services_to_json(const struct request_context *req)
 {
 	const struct config *config = req->config;
 	json_t *list = exit_if_null(json_array());
+	/* A URL may have a secret. The API server may be an administrator, but does not ask. */
+	bool shows_urls =
+		req->admin &&
+		string_array_contains(json_object_get(req->parameters, "lists"), "check_urls");
 	struct config_service from;
 
 	for (size_t cursor = 0; config_next_service(config, &cursor, &from);) {
 		struct status_service service = {
 			.name = from.name,
+			.id = *from.id ? from.id : NULL,
 			.condition = name_condition(req, &from),
 			.node = config_node_name(config, req->health->groups[from.group].current),
 			.group = config->groups[from.group].name,
@@ -131,7 +138,7 @@ json_t *status_services_to_json(const struct request_context *req)
 			.monitors = json_array()};
 
 		add_resources(config, &from, &service);
-		add_monitors(config, &from, &service);
+		add_monitors(config, &from, shows_urls, &service);
 		(void)json_array_append_new(
 			list, exit_if_null(status_encode_object(fields_of_service, &service)));
 	}

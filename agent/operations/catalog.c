@@ -2,6 +2,8 @@
 /* All planners, by the command that they serve, and all types of steps. */
 #include "agent/operations/internal.h"
 
+#include "agent/operations/postgres/create.h"
+#include "agent/operations/service/operations.h"
 #include "agent/operations/settings/settings.h"
 
 #include <string.h>
@@ -29,9 +31,12 @@ static const struct planner planners[] = {
 	{"notify add", .plan = plan_notify},
 	{"notify remove", .plan = plan_notify},
 	{"notify set", .plan = plan_notify},
+	{"postgres create", .plan = plan_postgres_create},
 	{"resource add", .plan = plan_object_add},
 	{"resource remove", .plan = plan_object_remove},
 	{"resource set", .plan = plan_object_set},
+	{"service add", .plan = plan_service_add},
+	{"service remove", .plan = plan_service_remove},
 	{"set", .plan = plan_object_set},
 	{"unset", .plan = plan_object_set},
 	{},
@@ -40,6 +45,15 @@ static const struct planner planners[] = {
 static const struct step_type *const steps[] = {
 	&step_commit,	     &step_no_return,	&step_store_password, &step_keep_serving,
 	&step_verify_groups, &step_move_groups, &step_report_groups,  NULL,
+};
+
+/* Each of these lists ends with an entry without a name. */
+static const struct step_type *const step_lists[] = {
+	postgres_create_step_types,
+	service_add_step_types,
+	service_handover_step_types,
+	service_remove_step_types,
+	NULL,
 };
 
 const struct planner *catalog_find_planner(const char *name)
@@ -55,6 +69,10 @@ const struct step_type *catalog_find_step(const char *name)
 {
 	const struct step_type *const *step = steps;
 
+	for (const struct step_type *const *list = step_lists; *list; list++)
+		for (const struct step_type *type = *list; type->name; type++)
+			if (strcmp(type->name, name) == 0)
+				return type;
 	while (*step && strcmp((*step)->name, name) != 0)
 		step++;
 	return *step;

@@ -233,14 +233,17 @@ static void report_progress(const struct operation *op, const char *subject, con
 bool cluster_command(struct operation *op, const char *method, const char *subject,
 		     json_t *parameters)
 {
-	const ha_time deadline = ha_time_add(clock_boottime(), COMMAND_US);
+	/* A restart always waits, and has this limit for its stop and again for its start. */
+	const uint64_t restart_us = 2 * (uint64_t)field_get_int(parameters, "timeout_us");
+	const ha_time deadline = ha_time_add(clock_boottime(), COMMAND_US + restart_us);
 	_cleanup_client_ struct varlink_client *client = connect_node(op, NULL);
 	json_auto_t *last = NULL;
 	int r;
 
 	if (!client)
 		return false;
-	(void)json_object_set_new(parameters, "wait", json_true());
+	if (!restart_us)
+		(void)json_object_set_new(parameters, "wait", json_true());
 	for (r = varlink_client_call_more(client, method, parameters); r >= 0;) {
 		json_auto_t *reply = NULL;
 		const char *progress;

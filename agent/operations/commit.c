@@ -184,6 +184,15 @@ bool commit_apply(struct operation *op, struct commit commit)
 	return ok;
 }
 
+bool commit_check(struct operation *op, struct commit commit)
+{
+	int r = begin(op, &commit, false);
+	bool ok = r >= 0 || report_rejection(op, &commit, r);
+
+	commit_release();
+	return ok;
+}
+
 /* ---- finding out what has taken effect ---- */
 
 /*

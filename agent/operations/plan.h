@@ -92,6 +92,8 @@ struct commit {
 bool plan_add_commit(struct operation *op, struct plan *plan, struct commit commit);
 /* For a step that makes a further change, with `base`. It may stop the groups that change. */
 bool commit_apply(struct operation *op, struct commit commit);
+/* Has the nodes check such a change, and applies nothing. */
+bool commit_check(struct operation *op, struct commit commit);
 /* The undo of all changes that the operation has made to the configuration. */
 step_fn commit_undo;
 /* Returns whether the operation has changed the configuration, as far as it knows. */

@@ -110,20 +110,6 @@ char *config_fetch_text(struct cli *cli)
 	return all;
 }
 
-char *config_fetch_text_to_edit(struct cli *cli)
-{
-	const char *permitted = delegation_get_config_hash();
-	char *text = config_fetch_text(cli);
-	_cleanup_json_ json_t *state =
-		permitted ? call_agent(cli, "ConfigState", NULL, CALL_TIMEOUT_US) : NULL;
-
-	if (permitted && !field_equals(state, "hash", permitted))
-		cli_fail_exit(cli, CLI_FAILED, "Conflict",
-			      "nothing was changed, because another command has changed the "
-			      "configuration meanwhile");
-	return text;
-}
-
 /*
  * Returns an inheritable descriptor of an in-memory file that holds the local agent's active
  * configuration. Returns -1 if no agent runs or this user may not read the configuration.

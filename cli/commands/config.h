@@ -14,17 +14,6 @@
 /* Returns the active configuration's text, which the caller frees. For errors, see cli/call.h. */
 char *config_fetch_text(struct cli *cli);
 /*
- * Likewise, for the first text of a command that changes it. A delegated command exits unless that
- * is the configuration for which it was permitted.
- */
-char *config_fetch_text_to_edit(struct cli *cli);
-/*
- * A delegated command exits unless the new floating IP `address` ("" for none) is unused, and in a
- * subnet of each member among `nodes`, an array of names. Root would otherwise send requests to, or
- * take over, a host of the client's choice.
- */
-void config_check_delegated_address(struct cli *cli, const json_t *nodes, const char *address);
-/*
  * Returns an edited copy of the active configuration, without applying it. Runs `holdfast-tool
  * SUBCOMMAND` with the JSON input {"text": configuration, key: value}. The field "text" of the
  * returned reply holds the result.

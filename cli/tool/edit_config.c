@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Edits the configuration text for `node remove`, `volume create` and `postgres create`. */
+/* Edits the configuration text for `node remove` and `volume create`. */
 #include "include/config_replicas.h"
 #include "cli/tool/tools.h"
 #include "lib/util/conftext.h"
@@ -254,37 +254,6 @@ static char *set_volume_storage(const char *text, const char *location, json_t *
 	return TAKE_PTR(next);
 }
 
-/* ---- Adding a group ---- */
-
-/* Adds "parking_obstacles" to the reply: for each group that cannot be parked, the reason. */
-static void add_parking_obstacles(const struct config *config, json_t *reply)
-{
-	json_t *obstacles = check_alloc(json_object());
-	char text[CONFIG_OBSTACLE_SIZE];
-
-	for (uint16_t g = 0; g < config->n_groups; g++) {
-		const char *obstacle = config_find_parking_obstacle(config, g, text);
-
-		if (obstacle)
-			(void)json_object_set_new(obstacles, config->groups[g].name,
-						  json_string(obstacle));
-	}
-	(void)json_object_set_new(reply, "parking_obstacles", obstacles);
-}
-
-static char *add_group_to_config(const char *text, const char *group, json_t *reply,
-				 char errmsg[ERRMSG_SIZE])
-{
-	_cleanup_free_ char *next = check_alloc(config_text_add_entry(text, NULL, "groups", group));
-	struct config *to = NULL;
-
-	if (edit_parse_config(next, &to, errmsg) < 0)
-		return NULL;
-	add_parking_obstacles(to, reply);
-	(void)config_free(to);
-	return TAKE_PTR(next);
-}
-
 /* ---- Entry points of the subcommands ---- */
 
 /*
@@ -322,9 +291,4 @@ int edit_remove_node_main(int argc, char **)
 int edit_set_storage_main(int argc, char **)
 {
 	return run_config_edit(argc, "storage", "NotChanged", set_volume_storage);
-}
-
-int edit_add_group_main(int argc, char **)
-{
-	return run_config_edit(argc, "group", "NotChanged", add_group_to_config);
 }

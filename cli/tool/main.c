@@ -17,26 +17,14 @@ static const struct {
 	const char *word;
 	int (*run)(int argc, char **argv);
 } tools[] = {
-	{"check", config_check_main},
-	{"check-without-disks", config_check_main},
-	{"diff", config_diff_main},
-	{"install", config_install_main},
-	{"simulate", simulate_main},
-	{"remove", edit_remove_node_main},
-	{"storage", edit_set_storage_main},
-	{"group", edit_add_group_main},
-	{"report", archive_report_main},
-	{"backup", archive_backup_main},
-	{"restore", archive_restore_main},
-	{"fence-agents", fence_agents_main},
-	{"add-service", service_plan_main},
-	{"remove-service", service_plan_main},
-	{"complete-service", service_plan_main},
-	{"unit", unit_step_main},
-	{"containers", container_check_main},
-	{"copy-stamp", timer_copy_stamp_main},
-	{"copy", migrate_copy_main},
-	{"observe", observer_main},
+	{"check", config_check_main},	      {"check-without-disks", config_check_main},
+	{"diff", config_diff_main},	      {"install", config_install_main},
+	{"simulate", simulate_main},	      {"remove", edit_remove_node_main},
+	{"storage", edit_set_storage_main},   {"report", archive_report_main},
+	{"backup", archive_backup_main},      {"restore", archive_restore_main},
+	{"fence-agents", fence_agents_main},  {"unit", unit_step_main},
+	{"containers", container_check_main}, {"copy-stamp", timer_copy_stamp_main},
+	{"copy", migrate_copy_main},	      {"observe", observer_main},
 };
 
 int main(int argc, char **argv)

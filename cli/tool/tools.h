@@ -47,27 +47,6 @@ char *edit_enable_manual_mode(const char *text);
  */
 int edit_set_storage_main(int argc, char **argv);
 /*
- * The subcommand `group` reads {"text": TEXT, "group": ENTRY}, and prints the configuration with
- * that group added.
- */
-int edit_add_group_main(int argc, char **argv);
-/*
- * The subcommands `add-service` and `remove-service` read {"text", "unit", "name"}, where "name" is
- * the unit as the administrator has named it. The first also reads the "units" of the step
- * "resolve", "address", "disk", "mount_point", the URL "check", and "mode" ("", "isolate" or
- * "clone"). They print the new "text" with the fields of `holdfast service add --json`. "needs"
- * names the mode that was used because the cluster cannot protect the service without it.
- * "start_limit_us" and "stop_limit_us" in the input are the units' own timeouts. Without a mode,
- * the units get best-effort isolation if that lets their group be parked, unless the input has a
- * reason in "not_isolated_because". "binds" lists the directories to mount from the new disk, or
- * else from the file system on "storage". New file systems get the "mount_options".
- *
- * `complete-service` takes the same input, with the measured "start_us", the part of it that is due
- * to a busy host ("contention_us"), "has_data" and the "checks" and "container_checks" that each
- * unit has passed. It adds the keys for parking and the monitors.
- */
-int service_plan_main(int argc, char **argv);
-/*
  * The subcommand `install FILE [CONFIG]` validates FILE and replaces CONFIG with it, provided that
  * no agent is running.
  */

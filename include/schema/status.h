@@ -500,6 +500,8 @@ FIELD(service, TEXT, protection, .column = "PROTECTION", .label = "Protection",
       DOC("isolation | watchdog | fencing | replication | lease | clone | none"))
 FIELD(service, JSON, last_interruption, .column = "LAST INTERRUPTION", .shape = "Interruption",
       .nullable = true, .label = "Last interruption", DOC("Null if none is recorded."))
+FIELD(service, TEXT, id, .nullable = true,
+      DOC("Outlasts a change of the name, and is never reused. Null unless it is recorded."))
 FIELD(service, TEXT, group)
 FIELD(service, FLAG, shares_group, DOC("The group has another service."))
 FIELD(service, TEXT, resource, .nullable = true,

@@ -5,6 +5,7 @@
  * (protocol.md, rule Q1).
  */
 #include "lib/config/internal.h"
+#include "include/config_services.h"
 #include "include/config_tiebreakers.h"
 
 #include "include/resource_type.h"
@@ -843,6 +844,7 @@ static void check_parsed_parts(const struct config *config, unsigned int parts,
 	check_unique_names(config, CONFIG_RESOURCE, report);
 	check_unique_names(config, CONFIG_EXCLUSION, report);
 	check_unique_names(config, CONFIG_VOLUME, report);
+	config_check_services(config, report);
 	for (uint16_t i = 0; i < config->n_groups; i++) {
 		check_group_priorities(config, &config->groups[i], report);
 		check_lease_enforcement(config, i, report);

@@ -248,6 +248,8 @@ static int reload(struct settings_edit *edit, const char *object, bool is_final)
 		return report_invalid_text(edit, report);
 	config_free(edit->config);
 	edit->config = config;
+	if (object && *edit->renamed)
+		object = edit->renamed;
 	/* A service may be called after its unit, which is a key too. */
 	return object ? settings_find_object(config, object, &edit->object, edit->error) : 0;
 }

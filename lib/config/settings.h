@@ -30,6 +30,8 @@ struct settings_edit {
 	const struct config_settings_change *change;
 	bool is_delegated;
 	char replaced_check[NAME_SIZE]; /* the monitor that the key `check` has written, or "" */
+	/* Names the object instead of the request, once an edit has renamed a service; or "". */
+	char renamed[sizeof "service:" + SERVICE_NAME_SIZE];
 	struct config_settings_error *error;
 };
 
@@ -139,7 +141,7 @@ struct settings_shortcut {
 /* The last entry is NULL. */
 extern const struct settings_shortcut *const settings_shortcuts[];
 extern const struct settings_shortcut settings_address_key, settings_check_key, settings_levels_key,
-	settings_fenced_nodes_key;
+	settings_fenced_nodes_key, settings_record_key;
 
 /* Returns whether the host of `url`, which contains "://", is a floating IP of the service. */
 bool settings_url_has_own_address(const struct settings_edit *edit, const char *url);

@@ -287,9 +287,10 @@ static int add_address(struct settings_edit *edit, const char *address, bool is_
 	char name[NAME_SIZE];
 	int r = settings_check_edit(
 		edit, config_editor_add(&edit->text, place,
-					json_pack("{s:s, s:s, s:s, s:s*}", "type", "fip", "name",
-						  choose_name(edit, number, name), "address",
-						  address, "depends", clone)));
+					json_pack("{s:s, s:s, s:s, s:s*, s:s*}", "type", "fip",
+						  "name", choose_name(edit, number, name),
+						  "address", address, "depends", clone, "service",
+						  config_service_get_record(service))));
 
 	if (r < 0 || !is_first || !main_resource || clone)
 		return r;

@@ -175,14 +175,15 @@ static int add_monitor(struct settings_edit *edit, const char *name, enum monito
 	bool needs_limit = !is_clone && !edit->config->groups[service->group].limits_restarts;
 	bool watches_unit = has_unit && !is_clone;
 	const char *progress = has_storage(edit->config, service->group) ? "10m" : "1m";
-	json_t *keys = json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:s, s:o*, s:s*}", "type",
+	json_t *keys = json_pack("{s:s, s:s, s:s, s:s, s:s, s:i, s:s, s:o*, s:s*, s:s*}", "type",
 				 config_monitor_type_to_string(type), "name", name, "target",
 				 watches_unit ? resources[service->resource].name
 					      : settings_get_name(edit->object.target),
 				 "interval", is_http ? "5s" : "15s", "timeout",
 				 is_http ? "4s" : "8s", "retries", 2, "first_wait", "90s",
 				 "restarts", needs_limit ? json_integer(1) : NULL,
-				 "progress_timeout", watches_unit ? progress : NULL);
+				 "progress_timeout", watches_unit ? progress : NULL, "service",
+				 config_service_get_record(service));
 
 	return settings_check_edit(
 		edit, config_editor_add(&edit->text,

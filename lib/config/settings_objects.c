@@ -131,15 +131,18 @@ static int check_new_name(struct settings_edit *edit, enum config_section sectio
 	return 0;
 }
 
-static int find_group(struct settings_edit *edit, struct config_place *place)
+static int find_group(struct settings_edit *edit, struct config_place *place,
+		      struct config_service *ret_owner)
 {
 	struct settings_object owner;
 	int r = settings_find_object(edit->config, edit->change->owner ?: "", &owner, edit->error);
 
 	if (r >= 0 && !owner.is_service)
 		r = settings_refuse(edit, "%s is no service or group", edit->change->owner);
-	if (r >= 0)
+	if (r >= 0) {
 		place->group = settings_get_name(owner.target);
+		*ret_owner = owner.service;
+	}
 	return r;
 }
 
@@ -149,11 +152,12 @@ int settings_add_object(struct settings_edit *edit, const struct config_settings
 	const char *name = find_new_section(change->object, &place.section);
 	const char *type = find_assignment(change, "type");
 	struct config_errmsg errmsg = {};
+	struct config_service owner = {};
 	json_auto_t *keys = NULL;
 	int r = 0;
 
 	if (check_new_name(edit, place.section, name) < 0 ||
-	    (place.section == CONFIG_RESOURCE && find_group(edit, &place) < 0))
+	    (place.section == CONFIG_RESOURCE && find_group(edit, &place, &owner) < 0))
 		return -EINVAL;
 	edit->object = (struct settings_object){
 		.target = make_blank(edit->config, place.section, type, &errmsg)};
@@ -170,6 +174,10 @@ int settings_add_object(struct settings_edit *edit, const struct config_settings
 		    !(json_object_get(keys, "type") && strcmp(a->key, "type") == 0))
 			r = add_key(edit, a, keys);
 	}
+	/* A further unit is a service of its own, unless the administrator says otherwise. */
+	if (!json_object_get(keys, "unit"))
+		(void)json_object_update_missing_new(
+			keys, json_pack("{s:s*}", "service", config_service_get_record(&owner)));
 	return r < 0 ? r
 		     : settings_check_edit(edit,
 					   config_editor_add(&edit->text, place, TAKE_PTR(keys)));

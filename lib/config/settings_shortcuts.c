@@ -269,6 +269,12 @@ static const struct settings_shortcut apart = {
 	.set = set_apart,
 	.get = get_apart};
 
-const struct settings_shortcut *const settings_shortcuts[] = {
-	&settings_address_key, &settings_check_key,	   &ban, &together, &apart,
-	&settings_levels_key,  &settings_fenced_nodes_key, NULL};
+const struct settings_shortcut *const settings_shortcuts[] = {&settings_address_key,
+							      &settings_check_key,
+							      &ban,
+							      &together,
+							      &apart,
+							      &settings_levels_key,
+							      &settings_fenced_nodes_key,
+							      &settings_record_key,
+							      NULL};

@@ -4,6 +4,7 @@
  * Nothing in this file reports an error.
  */
 #include "lib/config/internal.h"
+#include "include/config_services.h"
 #include "include/resource_type.h"
 #include "lib/util/distance.h"
 #include "lib/util/parse.h"
@@ -264,22 +265,31 @@ static void warn_about_group(const struct config *config, uint16_t i, struct con
 /*
  * Warns if all groups start on the same node. Groups are not balanced automatically: each starts on
  * the first node of its list. With only two groups, the administrator usually intends one active
- * and one standby node, so the warning needs at least three groups.
+ * and one standby node, so the warning needs at least three groups. `service add` has no option for
+ * the order, so its groups do not count.
  */
 static void warn_groups_not_spread(const struct config *config, struct config_report *report)
 {
-	const struct group_config *first = config->n_groups ? &config->groups[0] : NULL;
-	const uint16_t many = 3;
+	const struct group_config *first = NULL;
+	const unsigned int many = 3;
+	unsigned int n = 0;
 
-	for (uint16_t i = 0; i < config->n_groups; i++)
-		if (config->groups[i].n_nodes < 2 || config->groups[i].nodes[0] != first->nodes[0])
+	for (uint16_t i = 0; i < config->n_groups; i++) {
+		const struct group_config *group = &config->groups[i];
+
+		if (group->n_nodes < 2 || group->nodes[0] != config->groups[0].nodes[0])
 			return;
-	if (config->n_groups >= many)
+		if (config_is_group_of_added_service(config, i))
+			continue;
+		first = first ?: group;
+		n++;
+	}
+	if (n >= many)
 		config_warning(
 			report, CONFIG_GROUP, first,
 			"this group and the other %u groups all start on node \"%s\". To "
 			"distribute them, list the nodes in a different order for each group",
-			config->n_groups - 1U, config->nodes[first->nodes[0]].name);
+			n - 1, config->nodes[first->nodes[0]].name);
 }
 
 static void warn_exclusion_too_few_nodes(const struct config *config,

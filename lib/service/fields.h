@@ -151,6 +151,11 @@ FIELD(lock_holder, NUMBER, pid)
 FIELD(lock_holder, NUMBER, fd) /* of a memfd with that name */
 END
 
+/* "describe-version". Version 0.11.0 lacks this step. */
+MESSAGE(capabilities)
+FIELD(capabilities, FLAG, records_services) /* It reads the keys `service` and `service_id`. */
+END
+
 /* "query-address" */
 MESSAGE(address_query)
 FIELD(address_query, TEXT, address)   /* without a prefix length */
@@ -162,6 +167,7 @@ FIELD(address_answer, FLAG, in_use) /* Another machine has answered. */
 FIELD(address_answer, FLAG, was_asked) /* The node could send the query. */
 FIELD(address_answer, FLAG, is_own) /* The node itself has the address. */
 FIELD(address_answer, FLAG, is_reserved) /* Its host part has only zeros, or only ones. */
+FIELD(address_answer, TEXT, obstacle) /* why the node has no interface for it */
 FIELD(address_answer, NUMBER, prefix) /* of the node's subnet that contains it, or 0 */
 END
 
@@ -376,7 +382,7 @@ FIELD(handover, FLAG, begins_maintenance) /* The command puts the group into mai
 FIELD(handover, NUMBER, recorded_wall_us)
 END
 
-/* ---- the plan (cli/tool/service_plan.c) ---- */
+/* ---- the new configuration (agent/operations/service/draft.h) ---- */
 
 MESSAGE(planned_volume)
 FIELD(planned_volume, TEXT, volume)
@@ -389,39 +395,41 @@ FIELD(planned_check, FLAG, of_containers)
 NESTED(planned_check, health_check, check)
 END
 
-MESSAGE(plan_request)
-FIELD(plan_request, TEXT, text) /* the active configuration */
-FIELD(plan_request, TEXT, name) /* the first unit as the administrator has named it */
-FIELD(plan_request, TEXT, unit) /* the main unit */
-LIST(plan_request, service_unit, units)
-FIELD(plan_request, TEXT, address)
-FIELD(plan_request, TEXT, disk)
-FIELD(plan_request, TEXT, mount_point)
-FIELD(plan_request, TEXT, not_reserved_because) /* why `disk` gets no reservation */
-FIELD(plan_request, TEXT, url) /* of --check */
-FIELD(plan_request, FLAG, isolate)
-FIELD(plan_request, FLAG, clone)
-FIELD(plan_request, FLAG, manual_mode)
-FIELD(plan_request, TEXT, not_isolated_because) /* leaves out isolation that is optional (K26) */
-FIELD(plan_request, FLAG, no_restart)
-FIELD(plan_request, FLAG, read_only_shares)
-FIELD(plan_request, NUMBER, start_limit_us) /* the longest timeouts of the units; 0: unknown */
-FIELD(plan_request, NUMBER, stop_limit_us)
-FIELD(plan_request, FLAG, local_data)
-FIELD(plan_request, STRINGS, local_directories)
+MESSAGE(draft_request)
+FIELD(draft_request, TEXT, text) /* the active configuration */
+FIELD(draft_request, TEXT, name) /* the first unit as the administrator has named it */
+FIELD(draft_request, TEXT, unit) /* the main unit */
+LIST(draft_request, service_unit, units)
+/* A new identity, or "" unless all nodes can read the keys `service` and `service_id`. */
+FIELD(draft_request, TEXT, service_id)
+FIELD(draft_request, TEXT, address)
+FIELD(draft_request, TEXT, disk)
+FIELD(draft_request, TEXT, mount_point)
+FIELD(draft_request, TEXT, not_reserved_because) /* why `disk` gets no reservation */
+FIELD(draft_request, TEXT, url) /* of --check */
+FIELD(draft_request, FLAG, isolate)
+FIELD(draft_request, FLAG, clone)
+FIELD(draft_request, FLAG, manual_mode)
+FIELD(draft_request, TEXT, not_isolated_because) /* leaves out isolation that is optional (K26) */
+FIELD(draft_request, FLAG, no_restart)
+FIELD(draft_request, FLAG, read_only_shares)
+FIELD(draft_request, NUMBER, start_limit_us) /* the longest timeouts of the units; 0: unknown */
+FIELD(draft_request, NUMBER, stop_limit_us)
+FIELD(draft_request, FLAG, local_data)
+FIELD(draft_request, STRINGS, local_directories)
 /* the directories that move to the storage; NULL unless data move */
-FIELD(plan_request, STRINGS, binds)
-FIELD(plan_request, TEXT, storage) /* the mount point that receives them, unless `disk` does */
-LIST(plan_request, planned_volume, replicas)
+FIELD(draft_request, STRINGS, binds)
+FIELD(draft_request, TEXT, storage) /* the mount point that receives them, unless `disk` does */
+LIST(draft_request, planned_volume, replicas)
 /* Until then, the plan leaves out `replicas` and their binds. */
-FIELD(plan_request, FLAG, volumes_exist)
-FIELD(plan_request, TEXT, mount_options)
-FIELD(plan_request, FLAG, keep_running) /* for a removal */
+FIELD(draft_request, FLAG, volumes_exist)
+FIELD(draft_request, TEXT, mount_options)
+FIELD(draft_request, FLAG, keep_running) /* for a removal */
 /* These are known when the service runs. */
-FIELD(plan_request, NUMBER, start_us)
-FIELD(plan_request, NUMBER, contention_us) /* the part of start_us that a busy host has caused */
-FIELD(plan_request, FLAG, has_data)
-LIST(plan_request, planned_check, checks)
+FIELD(draft_request, NUMBER, start_us)
+FIELD(draft_request, NUMBER, contention_us) /* the part of start_us that a busy host has caused */
+FIELD(draft_request, FLAG, has_data)
+LIST(draft_request, planned_check, checks)
 END
 
 MESSAGE(planned_unit)
@@ -436,42 +444,100 @@ FIELD(planned_disk, TEXT, mount_point)
 FIELD(planned_disk, TEXT, options)
 END
 
-MESSAGE(plan)
-FIELD(plan, TEXT, text) /* the new configuration */
-FIELD(plan, TEXT, group)
-FIELD(plan, TEXT, resource) /* of the main unit */
-LIST(plan, planned_unit, resources)
-FIELD(plan, STRINGS, omitted_timers) /* optional units that get no resource */
-LIST(plan, service_unit, kept_units) /* the other units of the request */
-FIELD(plan, TEXT, monitor) /* of --check URL */
-FIELD(plan, TEXT, stem) /* with which the names of the service's objects begin */
-FIELD(plan, STRINGS, nodes) /* that can run the group */
-FIELD(plan, TEXT, protection) /* isolation, watchdog, fencing, clone or none */
-FIELD(plan, FLAG, isolated)
-FIELD(plan, FLAG, best_effort) /* The isolation only serves parking (K26). */
-FIELD(plan, FLAG, prefers_isolation) /* The watchdog or fencing could protect it instead. */
-FIELD(plan, FLAG, needs_isolation) /* The cluster has no other protection. */
-FIELD(plan, FLAG, needs_clone) /* The cluster allows only this plan, which needs consent. */
+MESSAGE(draft)
+FIELD(draft, TEXT, text) /* the new configuration */
+FIELD(draft, TEXT, group)
+FIELD(draft, TEXT, resource) /* of the main unit */
+LIST(draft, planned_unit, resources)
+FIELD(draft, STRINGS, omitted_timers) /* optional units that get no resource */
+LIST(draft, service_unit, kept_units) /* the other units of the request */
+FIELD(draft, TEXT, monitor) /* of --check URL */
+FIELD(draft, TEXT, stem) /* with which the names of the service's objects begin */
+FIELD(draft, STRINGS, nodes) /* that can run the group */
+FIELD(draft, TEXT, protection) /* isolation, watchdog, fencing, clone or none */
+FIELD(draft, FLAG, isolated)
+FIELD(draft, FLAG, best_effort) /* The isolation only serves parking (K26). */
+FIELD(draft, FLAG, prefers_isolation) /* The watchdog or fencing could protect it instead. */
+FIELD(draft, FLAG, needs_isolation) /* The cluster has no other protection. */
+FIELD(draft, FLAG, needs_clone) /* The cluster allows only this plan, which needs consent. */
 /* The plan has only `text`, which turns the manual mode on. The service is planned from that. */
-FIELD(plan, FLAG, needs_manual_mode)
-FIELD(plan, FLAG, is_manual) /* The cluster is in manual mode with this plan. */
-FIELD(plan, FLAG, waits_for_watchdog)
-FIELD(plan, NUMBER, failover_us)
-FIELD(plan, NUMBER, failover_delay_us)
-FIELD(plan, NUMBER, tolerated_pause_us)
-FIELD(plan, TEXT, restarts_because) /* why the group cannot be parked */
-FIELD(plan, STRINGS, mount_points) /* of the group, including the new ones */
-FIELD(plan, STRINGS, foreign_mount_points) /* of the other groups */
-LIST(plan, planned_disk, disks) /* that the group has already */
-NESTED(plan, planned_disk, new_disk)
-NESTED(plan, reservation_request, reservation) /* with `new_disk`: what each node must test */
-FIELD(plan, TEXT, volume_group)
-FIELD(plan, TEXT, thin_pool)
-FIELD(plan, FLAG, is_protected) /* The cluster runs the service already, and its data will move. */
-FIELD(plan, FLAG, only_accepts) /* Likewise, but only local_directories will change. */
-FIELD(plan, STRINGS, units) /* with is_protected or for a removal, all units of the service */
-FIELD(plan, FLAG, removes_group)
+FIELD(draft, FLAG, needs_manual_mode)
+FIELD(draft, FLAG, is_manual) /* The cluster is in manual mode with this plan. */
+FIELD(draft, FLAG, waits_for_watchdog)
+FIELD(draft, NUMBER, failover_us)
+FIELD(draft, NUMBER, failover_delay_us)
+FIELD(draft, NUMBER, tolerated_pause_us)
+FIELD(draft, TEXT, restarts_because) /* why the group cannot be parked */
+FIELD(draft, STRINGS, mount_points) /* of the group, including the new ones */
+FIELD(draft, STRINGS, foreign_mount_points) /* of the other groups */
+LIST(draft, planned_disk, disks) /* that the group has already */
+NESTED(draft, planned_disk, new_disk)
+NESTED(draft, reservation_request, reservation) /* with `new_disk`: what each node must test */
+FIELD(draft, TEXT, volume_group)
+FIELD(draft, TEXT, thin_pool)
+FIELD(draft, FLAG, is_protected) /* The cluster runs the service already, and its data will move. */
+FIELD(draft, FLAG, only_accepts) /* Likewise, but only local_directories will change. */
+FIELD(draft, STRINGS, units) /* with is_protected or for a removal, all units of the service */
+FIELD(draft, FLAG, removes_group)
+FIELD(draft, STRINGS, removed_addresses)
+FIELD(draft, STRINGS, kept_resources) /* that stay in the group after a removal */
 /* With keep_running. `mount_points` then has the directories whose data must be copied back. */
-LIST(plan, kept_address, addresses)
-FIELD(plan, FLAG, has_clone)
+LIST(draft, kept_address, addresses)
+FIELD(draft, FLAG, has_clone)
+END
+
+/* ---- the journal of an operation, from which another node continues it ---- */
+
+/* One unit on one node. */
+MESSAGE(instance)
+FIELD(instance, TEXT, node)
+FIELD(instance, TEXT, unit)
+FIELD(instance, FLAG, launcher) /* The unit only starts others. */
+FIELD(instance, FLAG, running)
+FIELD(instance, FLAG, mounted) /* --mount-point is mounted on the node. */
+FIELD(instance, FLAG, claim) /* These three are the steps that prepare the node. */
+FIELD(instance, FLAG, disable)
+FIELD(instance, FLAG, stop)
+END
+
+MESSAGE(saved_directory)
+FIELD(saved_directory, TEXT, path)
+FIELD(saved_directory, FLAG, attempted)
+FIELD(saved_directory, FLAG, guarded)
+FIELD(saved_directory, FLAG, complete)
+END
+
+/* The part of struct migration that finishes or undoes the move. */
+MESSAGE(saved_migration)
+FIELD(saved_migration, NUMBER, kind)
+FIELD(saved_migration, TEXT, device)
+FIELD(saved_migration, TEXT, mount_point)
+FIELD(saved_migration, TEXT, volume)
+FIELD(saved_migration, FLAG, volume_complete)
+FIELD(saved_migration, STRINGS, nodes)
+FIELD(saved_migration, NUMBER, source)
+LIST(saved_migration, saved_directory, directories)
+END
+
+MESSAGE(service_state)
+FIELD(service_state, TEXT, name) /* the first unit as the administrator has named it */
+FIELD(service_state, TEXT, unit) /* the unit that does the work for that name */
+NESTED(service_state, resolution, resolved)
+NESTED(service_state, draft_request, request)
+NESTED(service_state, draft, draft)
+NESTED(service_state, health_check, check) /* the protocol and port of --check */
+FIELD(service_state, FLAG, unchecked) /* --check none */
+FIELD(service_state, FLAG, local_data) /* --local-data without directories */
+FIELD(service_state, FLAG, has_accepted_risks)
+FIELD(service_state, NUMBER, timeout_us) /* for the start */
+FIELD(service_state, FLAG, joins_group) /* The address belongs to a group that already runs. */
+FIELD(service_state, FLAG, had_leak) /* That group had a leak before. */
+FIELD(service_state, TEXT, running_on) /* the node whose running instance is kept */
+LIST(service_state, instance, instances)
+FIELD(service_state, FLAG, needs_lock) /* that of `service add` */
+FIELD(service_state, FLAG, enters_manual_mode)
+FIELD(service_state, FLAG, stopped_group) /* A protected service was stopped to move its data. */
+FIELD(service_state, FLAG, was_configured) /* The cluster has had the new resources. */
+FIELD(service_state, FLAG, was_restarted)
+NESTED(service_state, saved_migration, saved_migration)
 END

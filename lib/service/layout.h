@@ -4,6 +4,8 @@
 
 /* Where `holdfast service add` puts the data of a service (docs/design/applications.md). */
 
+#include <stdbool.h>
+
 /* New disks and volumes are mounted below this directory. */
 #define STORAGE_MOUNT_POINTS "/var/lib/holdfast-data"
 /* At the top of a file system, this directory has a subdirectory for each bind mount. */
@@ -12,5 +14,13 @@
 #define RETURN_SUFFIX ".from-holdfast"
 /* The name of the copy in that directory, once it is complete. */
 #define RETURNED_COPY "complete"
+
+#define COPY_NAME_SIZE 240
+
+/*
+ * Stores the name of a directory's copy in COPIES_DIRECTORY, such as "var-lib-mysql". No two
+ * directories get the same name, and none has a dot. Returns false if it would be too long.
+ */
+bool layout_name_copy(const char *directory, char ret[static COPY_NAME_SIZE]);
 
 #endif

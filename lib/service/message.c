@@ -217,3 +217,12 @@ void strings_add_all(json_t *array, const json_t *others)
 	each_string (text, others)
 		strings_add(array, text);
 }
+
+const char *strings_join(const json_t *array, const char *between)
+{
+	const char *joined = "", *text;
+
+	each_string (text, array)
+		joined = message_format("%s%s%s", joined, text_i ? between : "", text);
+	return joined;
+}

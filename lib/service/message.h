@@ -114,5 +114,7 @@ void strings_append(json_t *array, const char *text);
 /* Likewise, unless the array has that string. */
 void strings_add(json_t *array, const char *text);
 void strings_add_all(json_t *array, const json_t *others);
+/* The result lasts until the process exits. */
+const char *strings_join(const json_t *array, const char *between);
 
 #endif

@@ -18,3 +18,8 @@ bool unit_name_complete(const char *name, char ret[static UNIT_NAME_SIZE])
 	return *name && !name[strspn(name, allowed)] &&
 	       snprintf(ret, UNIT_NAME_SIZE, "%s%s", name, suffix) < UNIT_NAME_SIZE;
 }
+
+bool unit_name_has_type(const char *name, const char *type)
+{
+	return strcmp(strrchr(name, '.') ?: "", type) == 0;
+}

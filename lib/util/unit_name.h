@@ -10,5 +10,7 @@
 
 /* Appends ".service" to a name without a type. Returns false if the name is invalid. */
 bool unit_name_complete(const char *name, char ret[static UNIT_NAME_SIZE]);
+/* `type` is a suffix such as ".timer". */
+bool unit_name_has_type(const char *name, const char *type);
 
 #endif

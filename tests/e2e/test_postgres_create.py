@@ -49,9 +49,9 @@ def test_postgres_create_lists_all_problems(use_cluster):
     servers = [c.postmaster(node) for node in c.PAIR]
     c.ask('CREATE UNLOGGED TABLE sessions AS SELECT 1', 'n1')
     plan = try_create(c)
-    assert plan.returncode and 'public.sessions in database postgres' in plan.stderr, plan.stderr
-    assert f'data directory  /var/lib/postgresql/{c.version}/main' in plan.stderr
-    assert 'user            postgres' in plan.stderr
+    assert plan.returncode and 'public.sessions in database postgres' in plan.stdout, plan.stdout
+    assert f'data directory  /var/lib/postgresql/{c.version}/main' in plan.stdout
+    assert 'user            postgres' in plan.stdout
     assert try_create(c, '--dry-run', '--yes').returncode == 0
 
     os.chown(os.path.dirname(c.data('n1')), 0, 0)
@@ -167,12 +167,12 @@ def test_postgres_undo_keeps_unlogged_tables_of_demoted_server(use_cluster):
     with ThreadPoolExecutor() as pool:
         creation = pool.submit(try_create, c, '--yes', '--timeout', '8s')
         c.wait_group('n1', 'db')
-        c.send('n1', 'holdfast\n', signal.SIGSTOP)
+        c.send('n1', 'holdfast-operat\n', signal.SIGSTOP)
         try:
             c.cli('n1', 'node', 'standby', 'n1', '--force')
             c.wait('a standby', lambda: c.ask('SELECT pg_is_in_recovery()', 'n1') == ['t'])
         finally:
-            c.send('n1', 'holdfast\n', signal.SIGCONT)
+            c.send('n1', 'holdfast-operat\n', signal.SIGCONT)
     assert creation.result().returncode == 1 and not c.status('n1').get('databases')
     assert c.ask('UPDATE sessions SET place = place RETURNING place', 'n1') == ['(1,2)']
     assert not list(Path(c.data('n1')).glob('**/pgsql_tmp.unlogged*'))
@@ -245,7 +245,7 @@ def adopt_standby(c, data):
     shutil.chown(marker, 'postgres', 'postgres')
     slots = c.ask('SELECT slot_name FROM pg_replication_slots', 'n1')
     created = try_create(c, '--yes')
-    assert created.returncode == 0 and 'will keep its data' in created.stderr, created.stderr
+    assert created.returncode == 0 and 'will keep its data' in created.stdout, created.stderr
     assert marker.exists()
     assert slots and not set(slots) & set(c.ask('SELECT slot_name FROM pg_replication_slots'))
     c.ask(ledger.Ledger.TABLE)

@@ -167,7 +167,10 @@ def test_service_that_cannot_be_isolated_is_removed_again(c):
 def test_running_instance_survives_a_failed_addition(c):
     c.install_unit()
     c.run('n2', 'systemctl start app')
-    c.refuses('holdfast service add app --address 10.0.0.254/24 --isolate --yes', 'was not added')
+    add = 'holdfast service add app --isolate --yes --address'
+    c.refuses(f'{add} 10.0.0.254/24 --dry-run', 'another machine on the network has the address')
+    c.refuses(f'{add} 192.168.7.7/24 --dry-run', 'n1: cannot use the address 192.168.7.7')
+    c.refuses(f'{add} 10.0.0.100/24 --check smtp:8080', 'was not added')
     c.expect_answer('10.0.0.2:8080', 'n2')
 
 
@@ -217,6 +220,9 @@ def test_administrator_who_is_not_root_adds_a_service_after_a_killed_addition(us
     c.run('n1', 'pkill -KILL -x holdfast')
     killed.finish()
     c.run('n2', 'touch /var/go')
+    for node in 'n1', 'n2':
+        c.wait_for(node, 'systemctl is-enabled slow && systemctl is-active slow')
+    c.wait_for('n1', '! pgrep -f "holdfast-operation [r]un"')
     c.run('n1', add)
     c.expect_answer('10.0.0.100:8080', 'n1')
 

@@ -83,11 +83,11 @@ def test_failure_restores_every_node(c):
     c.refuses(f'{ADD} --isolate --yes', wrong, 'see ExecStart= of app.service')
     assert c.on_hosts(f'{STATE} app www') == before
 
-    # As with Ctrl-C, the signal also reaches the command's child processes, and it is repeated.
+    # As with Ctrl-C, the signal reaches the command's whole process group.
     for name in 'INT', 'HUP':
         add = c.terminal('n1', f'setsid --fork --wait {ADD} --isolate --yes')
         add.expect('Waiting for app.service to answer')
-        c.run('n1', f'while kill -{name} -- -$(pgrep -ox holdfast); do sleep 0.02; done')
+        c.run('n1', f'kill -{name} -- -$(pgrep -ox holdfast)')
         assert add.finish() == 1 and 'was interrupted' in add.output, add.output
         assert c.on_hosts(f'{STATE} app www') == before
         assert [group['name'] for group in c.status('n1')['groups']] == ['other']

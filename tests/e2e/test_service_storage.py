@@ -2,6 +2,8 @@
 """Tests that `holdfast service add` moves several directories to one shared disk, also later
 (docs/design/applications.md). test_service_replicate.c tests the copy itself.
 """
+import json
+
 import pytest
 
 from test_service import ADD, CLUSTER, CONFIG, SERVER
@@ -33,7 +35,13 @@ def move(c, node):
 
 
 def kill_when(c, command, condition):
-    c.run('n1', f'{command} >/tmp/output 2>&1 & until {condition}; do kill -0 $!; done; kill -9 $!')
+    """Kills the runner of the command, and waits until another one has ended the operation."""
+    c.run(
+        'n1',
+        f'{command} >/tmp/output 2>&1 & until {condition}; do kill -0 $!; done\n'
+        'kill -9 $(pgrep -P $!)',
+    )
+    c.wait_for('n1', '! ls /var/lib/holdfast/operations/*.open')
 
 
 def test_directories_share_a_disk(c):
@@ -112,15 +120,13 @@ def test_directory_is_added_later(c):
 
     guards = '/etc/systemd/system/writer.service.d/*.conf'
     kill_when(c, late, 'grep -q "^Copying the last" /tmp/output')
-    assert 'unfinished copy' in c.run('n1', 'holdfast service remove app --yes')
-    c.run('n1', f'! grep /var/late {guards}; holdfast group start app --wait')
+    c.run('n1', f'! grep /var/late {guards}; systemctl is-active app writer')
     assert c.run('n1', f'ls {TOP}/.holdfast') == 'srv-app\n'
 
     stops = count_stops('n1')
-    kill_when(c, late, 'grep -q "^Copying the last" /tmp/output')
     kill_when(c, late, f'test $(cat {guards} | grep -c complete=yes) = 2')
     # The account controls the parent, so that one moves.
-    assert 'already has the data of /var/late,' in c.run('n2', late)
+    c.run('n1', 'findmnt /var/late')
     owner = c.group('n3', 'app')['current']
     assert count_stops(owner) == stops + 1
     move(c, HOSTS[owner == 'n1'])
@@ -135,7 +141,10 @@ def test_late_confirmation_deletes_no_finished_copy(c):
     c.run('n1', f'{ADD} --isolate --yes --disk {DISK} --from n1')
     move(c, 'n1')
     late = 'holdfast service add app --data /var/late'
-    kill_when(c, f'{late} --yes', 'grep -q "^Copying the last" /tmp/output')
+    # As a node that was unreachable during an undo would, both keep an unfinished guard.
+    guard = {'directory': '/var/late', 'device': DISK, 'mount_point': TOP, 'source': 'n1'}
+    step = json.dumps({'unit': 'app.service', 'step': 'add-guard', 'input': guard})
+    c.on_hosts(f"echo '{step}' | /usr/libexec/holdfast/holdfast-tool unit")
     waiting = [c.terminal('n2', command) for command in ('holdfast service remove app', late)]
     for terminal in waiting:
         terminal.child.expect('Delete it|Add and restart')

@@ -76,6 +76,20 @@ static void assert_value(const char *text, const char *object, const char *key, 
 
 /* ---- services ---- */
 
+TEST(record_of_a_service_covers_its_present_and_later_parts)
+{
+	const char *text = edit(edit(original(), "nginx;service=front"), "front;service_id=a1");
+
+	text = edit(text, "front;address=10.0.0.7/24,10.0.0.8/24;check=tcp:80");
+	assert_value(text, "web-ip2", "service", "front");
+	text = edit(text, "front;service=www");
+	assert_value(text, "www", "service_id", "a1");
+	assert_value(text, "web-ip2", "service", "www");
+	assert_null(strstr(text, "\"front\""));
+	assert_null(strstr(edit(text, "www;service"), "service ="));
+	assert_null(strstr(edited, "service_id"));
+}
+
 static const char *list_members(const struct config *config, const char *name)
 {
 	static char text[256];

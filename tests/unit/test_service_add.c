@@ -4,11 +4,9 @@
  * (docs/design/applications.md): the planned configuration, the findings on a node, and the
  * command's checks of those findings. The daemon and systemd are faked.
  */
-#include "cli/call.h"
-#include "cli/service/service.h"
-#include "cli/tool/tools.h"
+#include "agent/operations/service/service.h"
 #include "lib/resource/isolation.h"
-#include "tests/unit/fake.h"
+#include "tests/unit/planner_fixture.h"
 #include "tests/unit/step_fixture.h"
 
 #define UNIT "hf-test.service"
@@ -29,16 +27,26 @@ static json_t *parse_json(const char *text)
 
 static json_t *run_tool_main(const json_t *input)
 {
-	char *argv[] = {format_text("%s", field_get_string(input, "subcommand")), NULL};
+	const struct draft_request request = message_decode(draft_request, input);
+	draft_fn *make = field_equals(input, "subcommand", "add-service")      ? draft_addition
+			 : field_equals(input, "subcommand", "remove-service") ? draft_removal
+									       : draft_completion;
 	int fd = memfd_create("input", MFD_CLOEXEC);
+	struct operation op = {0};
+	struct draft draft;
 
-	if (json_dumpfd(input, fd, 0) < 0 || lseek(fd, 0, SEEK_SET) < 0 ||
-	    dup2(fd, STDIN_FILENO) < 0)
-		abort();
-	exit(strcmp(*argv, "unit") == 0 ? unit_step_main(1, argv) : service_plan_main(1, argv));
+	if (field_equals(input, "subcommand", "unit")) {
+		if (json_dumpfd(input, fd, 0) < 0 || lseek(fd, 0, SEEK_SET) < 0 ||
+		    dup2(fd, STDIN_FILENO) < 0)
+			abort();
+		exit(unit_step_main(1, NULL));
+	}
+	if (make(&op, &request, &draft))
+		return message_encode(draft, &draft);
+	return json_pack("{s:O}", "error", op.failure);
 }
 
-/* Runs holdfast-tool on the configuration `text`. The caller frees the reply. */
+/* Runs a step, or makes a draft from the configuration `text`. The caller frees the reply. */
 static json_t *run_tool(const char *subcommand, const char *text, const char *fields)
 {
 	json_auto_t *input = parse_json(format_text("{'subcommand': '%s', 'name': '" UNIT
@@ -68,14 +76,24 @@ static json_t *run_tool(const char *subcommand, const char *text, const char *fi
 #define PLAIN_DISK    DISK ", 'not_reserved_because': 'it has no reservations'"
 #define BINDS	      "'disk': '/dev/disk/by-id/wwn-1', 'binds': ['/var/lib/a-b', '/srv/c']"
 
-/* Returns the planned configuration, or the name and the message of the error. */
+static const char *replace_all(const char *text, const char *old, const char *new)
+{
+	for (const char *at; (at = strstr(text, old));)
+		text = format_text("%.*s%s%s", (int)(at - text), text, new, at + strlen(old));
+	return text;
+}
+
+/*
+ * Returns the planned configuration, with each resource on one line, or the name and the message of
+ * the error.
+ */
 static const char *plan(const char *subcommand, const char *text, const char *fields)
 {
 	json_auto_t *reply = run_tool(subcommand, text, fields);
 	const json_t *error = field_get_object(reply, "error");
 
-	return format_text("%s%s %s", field_get_string(reply, "text"),
-			   field_get_string(error, "name"), field_get_string(error, "message"));
+	return format_text("%s%s %s", replace_all(field_get_string(reply, "text"), "\n\t\t  ", " "),
+			   field_get_string(error, "name"), field_get_string(error, "text"));
 }
 
 TEST(isolated_service_cannot_write_to_disks_or_shares)
@@ -109,8 +127,8 @@ TEST(timer_that_was_not_named_does_not_prevent_isolation)
 	const char *text =
 		plan("add-service", WITH_WITNESS, WITH_TIMER("true") ", 'isolate': true");
 
-	assert_true(message_decode(plan, offered).needs_isolation);
-	assert_string_equal(strings_get(message_decode(plan, offered).omitted_timers, 0),
+	assert_true(message_decode(draft, offered).needs_isolation);
+	assert_string_equal(strings_get(message_decode(draft, offered).omitted_timers, 0),
 			    "job.timer");
 	assert_has(text, "depends = [ \"hf-test-ip\" ];");
 	assert_lacks(text, "job.timer");
@@ -136,7 +154,6 @@ TEST(removal_keeps_the_resources_that_the_administrator_has_added)
 	static const char *const others[] = {
 		"type = \"disk\"; device = \"/dev/disk/by-id/wwn-2\"; mount_point = \"/srv/b\"; "
 		"reservation = true;",
-		"type = \"fip\"; address = \"10.0.0.101/24\";",
 		"type = \"systemd\"; unit = \"other.service\"; isolate_on_quorum_loss = true;",
 	};
 	const char *added =
@@ -154,6 +171,116 @@ TEST(removal_keeps_the_resources_that_the_administrator_has_added)
 		assert_lacks(text, UNIT);
 		assert_lacks(text, "hf-test-disk");
 	}
+}
+
+/* ---- the parts of a service ---- */
+
+#define RECORDED   ", 'isolate': true, 'service_id': 'a1'"
+#define SERVICE_B  ", 'name': 'b.service', 'unit': 'b.service', 'units': [{'unit': 'b.service'}]"
+#define ANY	   "'clone': false"
+#define FURTHER_IP "{ type = \"fip\"; name = \"%s\"; address = \"10.0.0.101/24\"; %s },\n"
+
+static const char *insert_resource(const char *text, const char *entry)
+{
+	const char *first = strstr(text, "{ type = ");
+
+	assert_non_null(first);
+	return format_text("%.*s%s%s", (int)(first - text), text, entry, first);
+}
+
+static void expect_only_the_cluster(const char *text)
+{
+	assert_has(text, "cluster = ");
+	assert_lacks(text, "type = ");
+}
+
+TEST(service_with_a_further_address_is_removed_whole)
+{
+	static const char *const records[] = {", 'isolate': true", RECORDED};
+	static const char *const names[] = {"hf-test-ip2", "vip"};
+
+	EACH (record, records)
+		EACH (name, names) {
+			const char *text = plan(
+				"add-service", WITH_WITNESS,
+				format_text(ADDRESS ", 'url': 'http://10.0.0.100/'%s", *record));
+
+			assert_true(!strstr(text, "service_id") == (record == records));
+			text = plan("remove-service",
+				    insert_resource(text, format_text(FURTHER_IP, *name, "")), ANY);
+			expect_only_the_cluster(text);
+			assert_has(plan("add-service", text, ADDRESS RECORDED),
+				   "name = \"hf-test-ip\"");
+		}
+}
+
+TEST(recorded_service_keeps_its_parts_under_any_names)
+{
+	const char *text = plan("add-service", WITH_WITNESS,
+				ADDRESS ", " BINDS ", 'url': 'http://10.0.0.100/'" RECORDED);
+
+	text = replace_all(text, "\"hf-test-", "\"x-");
+	text = replace_all(text, "x-service", "main");
+	text = replace_all(text, "name = \"hf-test\"", "name = \"front\"");
+	expect_only_the_cluster(plan("remove-service", text, ANY));
+	expect_only_the_cluster(plan("remove-service", text, "'unit': 'alias.service'"));
+}
+
+TEST(shared_address_leaves_with_the_last_service)
+{
+	const char *both = plan("add-service", WITH_WITNESS, ADDRESS ", " DISK RECORDED), *text;
+
+	both = plan("add-service", both, ADDRESS SERVICE_B RECORDED);
+	text = plan("remove-service", both, ANY);
+	assert_lacks(text, UNIT);
+	assert_has(text, "10.0.0.100");
+	assert_has(text, "hf-test-disk");
+	assert_has(plan("add-service", text, "'address': '10.0.0.101/24'" RECORDED), "hf-test-ip2");
+	expect_only_the_cluster(plan("remove-service", text, ANY SERVICE_B));
+	expect_only_the_cluster(
+		plan("remove-service", plan("remove-service", both, ANY SERVICE_B), ANY));
+}
+
+TEST(group_that_was_written_by_hand_keeps_its_own_address)
+{
+	const char *text =
+		plan("add-service",
+		     WITH_WITNESS "groups = ( { name = \"web\"; resources = ( { type = \"fip\"; "
+				  "name = \"ip\"; address = \"10.0.0.100/24\"; } ); } );\n",
+		     ADDRESS RECORDED);
+
+	text = insert_resource(text, format_text(FURTHER_IP, "web-ip", "service = \"hf-test\";"));
+	text = plan("remove-service", text, ANY);
+	assert_has(text, "10.0.0.100");
+	assert_lacks(text, "10.0.0.101");
+	expect_only_the_cluster(plan("remove-service", text, "'name': 'web.service'"));
+}
+
+TEST(service_cannot_span_two_groups)
+{
+	const char *text = plan("add-service", WITH_WITNESS, ADDRESS RECORDED);
+
+	text = plan("add-service", text, "'address': '10.0.0.101/24'" SERVICE_B RECORDED);
+	text = replace_all(text, "service = \"b\"", "service = \"hf-test\"");
+	assert_has(plan("remove-service", text, ANY), "must be in one group");
+}
+
+TEST(added_services_cause_no_advice_to_spread_the_groups)
+{
+	static struct config_report report;
+	const char *text = WITH_WITNESS;
+	struct config *config;
+
+	for (int i = 0; i < 4; i++)
+		text = plan("add-service", text,
+			    format_text("'name': 's%d.service', 'unit': 's%d.service', "
+					"'units': [{'unit': 's%d.service'}], 'isolate': true",
+					i, i, i));
+	assert_int_equal(config_load_text("", text, &config, &report), 0);
+	assert_int_equal(config->n_groups, 4);
+	for (size_t i = 0; i < report.n; i++)
+		assert_lacks(report.problem[i].text, "all start on");
+	(void)config_free(config);
 }
 
 #define VOLUME                                        \
@@ -299,13 +426,13 @@ TEST(service_is_isolated_unasked_only_if_its_group_can_then_be_parked)
 {
 	assert_has(add_second_service(ADDRESS ", " NO_RESTART),
 		   "unit = \"b.service\"; " BEST_EFFORT);
-	assert_has(add_second_service(ADDRESS ", " DECLINED), "unit = \"b.service\";\n");
+	assert_has(add_second_service(ADDRESS ", " DECLINED), "unit = \"b.service\"; depends");
 	assert_lacks(plan("add-service", WITH_WATCHDOG, ADDRESS ", " PLAIN_DISK), "isolat");
 	assert_has(plan("add-service", WITH_WATCHDOG, ADDRESS ", " DISK), BEST_EFFORT);
 	assert_has(plan("add-service", WITH_WATCHDOG, ADDRESS ", 'binds': [], " NO_RESTART),
 		   BEST_EFFORT);
 	assert_has(plan("add-service", WITH_FENCING(", " FENCED_NODE("3")), ADDRESS), BEST_EFFORT);
-	assert_has(plan("add-service", WITH_FENCING(""), ADDRESS), "unit = \"" UNIT "\";\n");
+	assert_has(plan("add-service", WITH_FENCING(""), ADDRESS), "unit = \"" UNIT "\"; depends");
 }
 
 TEST(disk_is_reserved_with_every_protection_unless_a_node_cannot_reserve_it)
@@ -497,60 +624,54 @@ static const struct situation {
 	const char *owner; /* of the group's floating IP */
 } * situation;
 
-/* The command runs in a child process that exits without freeing these replies. */
-FAKE(json_t *, call_agent)(struct cli *cli, const char *, json_t *input, uint64_t)
+static json_t *answer_call(const char *node_name, const char *method, json_t *input)
 {
-	const char *name = cli->host, *step = format_text("%s", field_get_string(input, "step"));
+	const char *step = format_text("%s %s", node_name, field_get_string(input, "step"));
+	json_t *changes = json_object_get(parse_json(situation->replies), step);
 	json_t *reply = parse_json("{'load_state': 'loaded', 'allows_private_mounts': true, "
 				   "'done': true}");
-	json_t *changes =
-		json_object_get(parse_json(situation->replies), format_text("%s %s", name, step));
 
-	json_decref(input);
+	if (strcmp(method, "GetStatus") == 0)
+		return parse_json(format_text(
+			"{'status': {'self': 'n1', "
+			"'groups': [{'name': 'app', 'status': 'Online', 'current': '%s'}], "
+			"'nodes': [{'name': 'n1', 'can_host': true}, "
+			"{'name': 'n2', 'can_host': true}]}}",
+			situation->owner ?: ""));
 	(void)json_object_update(reply, changes);
 	return json_is_null(changes) ? NULL : json_pack("{s:o}", "output", reply);
 }
 
-FAKE(json_t *, call_get_status)(struct cli *)
+static bool apply_text(const char *)
 {
-	return parse_json(format_text(
-		"{'self': 'n1', 'groups': [{'name': 'app', 'status': 'Online', 'current': '%s'}], "
-		"'nodes': [{'name': 'n1', 'can_host': true}, {'name': 'n2', 'can_host': true}]}",
-		situation->owner ?: ""));
+	return false;
 }
 
-static enum cli_exit check_and_prepare_nodes(struct cli *cli, const struct cli_args *)
+FAKE(bool, runner_is_interrupted)(struct operation *)
 {
-	struct service s = service_new(cli);
-	bool prepared;
-
-	s.unit = UNIT;
-	s.mount_point = situation->has_disk ? "/srv/data" : NULL;
-	list_append(s.resolved.units, (struct service_unit){.unit = UNIT});
-	s.plan = message_decode(
-		plan, parse_json("{'nodes': ['n1', 'n2'], 'group': 'app', 'isolated': true}"));
-	(void)on_exit(exit_at_once, NULL);
-	service_check_nodes(&s);
-	(void)service_print_preparations(&s, cli->out);
-	prepared = service_prepare_nodes(&s);
-	(void)fprintf(cli->out, "%s mounts. %s\n", s.needs_host_mounts ? "Host" : "Private",
-		      s.failure);
-	return prepared ? CLI_OK : CLI_FAILED;
+	return false;
 }
 
-static void expect_outcome(const struct situation *row, enum cli_exit wanted)
+static void check_and_prepare_nodes(struct operation *op, struct plan *plan)
 {
-	FILE *out = cli_capture_open();
-	struct cli cli = {.in = stdin, .out = out, .err = out, .command = "service add"};
-	enum cli_exit code;
-	const char *text;
+	struct service *s = service_of(op);
 
+	s->unit = UNIT;
+	s->mount_point = situation->has_disk ? "/srv/data" : NULL;
+	list_append(s->resolved.units, (struct service_unit){.unit = UNIT});
+	s->draft = message_decode(
+		draft, parse_json("{'nodes': ['n1', 'n2'], 'group': 'app', 'isolated': true}"));
+	service_check_nodes(s);
+	(void)service_print_preparations(s, plan->lines);
+	plan_add_line(plan->lines, "%s mounts.", s->needs_host_mounts ? "Host" : "Private");
+	if (!service_prepare_nodes(s))
+		service_refuse(s, "%s", s->failure);
+}
+
+static void expect_outcome(const struct situation *row, int wanted)
+{
 	situation = row;
-	code = cli_run_function_in_child(&cli, check_and_prepare_nodes, NULL, false);
-	text = keep_until_exit(cli_capture_finish(out));
-	if (code != wanted)
-		fail_msg("exit code %d for %s\n%s", code, row->replies, text);
-	assert_has(text, row->message);
+	assert_has(expect_operation(check_and_prepare_nodes, "", wanted), row->message);
 }
 
 #define RUNS	  "{'running': true}"
@@ -573,10 +694,10 @@ TEST(service_whose_data_would_be_lost_is_refused)
 	};
 
 	EACH (row, refused)
-		expect_outcome(row, CLI_FAILED);
+		expect_outcome(row, OPERATION_FAILED);
 	expect_outcome(&(struct situation){"{" HAS_FILES ", 'n2 search-disk': {'found': true}}", "",
 					   .has_disk = true},
-		       CLI_OK);
+		       OPERATION_OK);
 }
 
 TEST(service_that_could_run_twice_is_refused)
@@ -594,18 +715,18 @@ TEST(service_that_could_run_twice_is_refused)
 	};
 
 	EACH (row, refused)
-		expect_outcome(row, CLI_FAILED);
+		expect_outcome(row, OPERATION_FAILED);
 }
 
 TEST(instance_with_the_data_is_not_stopped)
 {
 	expect_outcome(&(struct situation){"{'n2 inspect': " RUNS "}", "its floating IP is on n1",
 					   .owner = "n1"},
-		       CLI_FAILED);
+		       OPERATION_FAILED);
 	expect_outcome(&(struct situation){"{'n1 inspect': " RUNS ", "
 					   "'n2 inspect': {'running': true, 'mounted': true}}",
 					   "On n1, " UNIT " will be stopped", .has_disk = true},
-		       CLI_OK);
+		       OPERATION_OK);
 }
 
 TEST(one_node_that_needs_the_mounts_of_the_host_decides)
@@ -617,5 +738,5 @@ TEST(one_node_that_needs_the_mounts_of_the_host_decides)
 	};
 
 	EACH (row, rows)
-		expect_outcome(row, CLI_OK);
+		expect_outcome(row, OPERATION_OK);
 }

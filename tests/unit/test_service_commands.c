@@ -1,15 +1,14 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * What `holdfast service add`, `remove`, `check` and `sync` do to the cluster, and in which order
+ * What `holdfast service add` and `remove` do to the cluster, and in which order
  * (docs/design/applications.md). The service runs on n1, and the witness n3 is offline. The daemon,
- * the steps on the nodes, the plans and the clock are faked.
+ * the steps on the nodes, the drafts and the clock are faked.
  */
-#include "cli/call.h"
-#include "cli/commands/config.h"
-#include "cli/service/service.h"
+#include "agent/operations/service/operations.h"
+#include "agent/operations/service/service.h"
+#include "lib/util/clock.h"
 #include "tests/unit/action_log.h"
-#include "tests/unit/cli_fixture.h"
-#include "tests/unit/fake.h"
+#include "tests/unit/planner_fixture.h"
 
 #include <poll.h>
 
@@ -27,11 +26,11 @@ static struct cluster {
 	bool copy_is_complete;	  /* on that volume */
 	bool has_leak;		  /* the group had one before the command */
 	const char *edited_after; /* the action after which the administrator edits the file */
-	const char *failing_text; /* `config apply` fails for this configuration */
-	enum cli_exit failure;	  /* with this exit code */
+	const char *failing_text; /* The nodes refuse this configuration. */
+	const char *witness;	  /* the fields of n3 in the status */
+	bool is_new_group;	  /* The address is not in the cluster yet. */
 } cluster;
 
-static const char *config_text = "old";
 static ha_time now = {USEC_PER_SEC};
 
 FAKE(ha_time, clock_boottime)(void)
@@ -49,36 +48,41 @@ FAKE(int, poll)(struct pollfd *fds, nfds_t n, int timeout_ms)
 	return 0;
 }
 
-FAKE(void, call_redirect_to_member)(struct cli *, FILE *)
+static json_t *describe_status(void)
 {
+	bool has_group = !cluster.is_new_group || strcmp(runner_world->text, "old") != 0;
+
+	return parse_json(format_text(
+		"{'status': {'self': 'n1', 'quorate': true, 'nodes': ["
+		"{'name': 'n1', 'can_host': true, 'status': 'Online'}, "
+		"{'name': 'n2', 'can_host': true, 'status': 'Online', 'state': 'member'}, "
+		"{'name': 'n3', %s}], "
+		"'groups': [{'name': '%s', 'status': 'Online', 'current': 'n1'}], "
+		"'resources': [{'name': 'app-service', 'status': 'Online'}], "
+		"'verdict': {'problems': [{'code': '%s', 'object': 'app'}]}}}",
+		cluster.witness ?: "'status': 'Offline'", has_group ? "app" : "other",
+		cluster.has_leak ? "isolation-leak" : "node-offline"));
 }
 
-FAKE(json_t *, call_get_status)(struct cli *)
+static void edit_concurrently(void)
 {
-	return parse_json(format_text(
-		"{'self': 'n1', 'nodes': [{'name': 'n1', 'can_host': true, 'status': 'Online'}, "
-		"{'name': 'n2', 'can_host': true, 'status': 'Online', 'state': 'member'}, "
-		"{'name': 'n3', 'status': 'Offline'}], "
-		"'groups': [{'name': 'app', 'status': 'Online', 'current': 'n1', "
-		"'nodes': ['n1', 'n2']}], "
-		"'resources': [{'name': 'app-service', 'status': 'Online', 'type': 'systemd', "
-		"'provides': 'app.service', 'group': 'app'}], "
-		"'verdict': {'problems': [{'code': '%s', 'object': 'app'}]}}",
-		cluster.has_leak ? "isolation-leak" : "node-offline"));
+	if (cluster.edited_after && strstr(actions, cluster.edited_after))
+		(void)strcpy(runner_world->text, "edited");
 }
 
 static json_t *answer_step(const char *node, const json_t *parameters)
 {
 	const char *step = format_text("%s %s", node, field_get_string(parameters, "step"));
-	const char *outputs = strcmp(config_text, "old") != 0 ? cluster.later : cluster.outputs;
+	bool is_later = strcmp(runner_world->text, "old") != 0 && cluster.later;
+	const char *outputs = is_later ? cluster.later : cluster.outputs;
 	json_t *changes = json_object_get(parse_json(outputs ?: "{}"), step);
-	json_t *ids = json_object_get(field_get_object(parameters, "input"), "ids");
 	json_t *output = parse_json(
 		"{'main': 'app.service', 'units': [{'unit': 'app.service'}], 'done': true, "
 		"'load_state': 'loaded', 'allows_private_mounts': true, 'reachable': true, "
-		"'check': {'type': 'tcp'}, 'compared': true}");
+		"'check': {'type': 'tcp'}, 'records_services': true}");
 
-	log_action("%s%s", step, ids ? format_text(" %s", format_json(ids)) : "");
+	log_action("%s", step);
+	edit_concurrently();
 	(void)json_object_update(output, changes);
 	return json_is_null(changes) ? NULL : json_pack("{s:o}", "output", output);
 }
@@ -93,12 +97,19 @@ static json_t *list_volumes(void)
 	return json_pack("{s:[o]}", "volumes", volume);
 }
 
-FAKE(json_t *, call_agent)(struct cli *cli, const char *method, json_t *parameters, uint64_t)
+static json_t *answer_call(const char *node, const char *method, json_t *parameters)
 {
 	if (strcmp(method, "UnitStep") == 0)
-		return answer_step(cli->host ?: "n1", parameters);
+		return answer_step(node, parameters);
+	if (strcmp(method, "GetStatus") == 0)
+		return describe_status();
 	if (strcmp(method, "VolumeList") == 0)
 		return list_volumes();
+	if (strcmp(method, "JobGet") == 0)
+		return parse_json("{'job': {'state': 'succeeded'}}");
+	if (strcmp(method, "GetEvents") != 0)
+		log_action("%s %s%s", method, field_get_string(parameters, "resource"),
+			   field_get_string(parameters, "volume"));
 	return parse_json(format_text("{'events': [{'name': '%s', 'group': 'app'}, "
 				      "{'name': 'resource-starting', 'resource': 'app-service', "
 				      "'boot_us': 1}, {'name': 'resource-online', "
@@ -106,10 +117,8 @@ FAKE(json_t *, call_agent)(struct cli *cli, const char *method, json_t *paramete
 				      cluster.event ?: ""));
 }
 
-/* The text of a plan is the name of its subcommand. */
-FAKE(void, service_make_plan)(struct service *s, const char *subcommand)
+static bool make_draft(const struct draft_request *in, const char *subcommand, struct draft *ret)
 {
-	const struct plan_request *in = &s->request;
 	json_t *plan =
 		parse_json("{'group': 'app', 'resource': 'app-service', 'isolated': true, "
 			   "'resources': [{'unit': 'app.service', 'resource': 'app-service'}], "
@@ -117,7 +126,9 @@ FAKE(void, service_make_plan)(struct service *s, const char *subcommand)
 
 	(void)json_object_update(plan, parse_json(cluster.plan ?: "{}"));
 	(void)json_object_set_new(plan, "text", json_string(subcommand));
-	s->plan = message_decode(plan, plan);
+	*ret = message_decode(draft, plan);
+	if (*in->service_id)
+		log_action("with an identity");
 	if (*in->mount_options)
 		log_action("with the options %s", in->mount_options);
 	log_action("plan %s%s%s%s%s%s", subcommand,
@@ -128,49 +139,49 @@ FAKE(void, service_make_plan)(struct service *s, const char *subcommand)
 			   ? format_text(" not_isolated_because %s", in->not_isolated_because)
 			   : "",
 		   in->checks.n ? format_text(" check of %s", in->checks.items[0].unit) : "");
+	return true;
 }
 
-FAKE(char *, config_fetch_text)(struct cli *)
+FAKE(bool, draft_addition)(struct operation *, const struct draft_request *in, struct draft *ret)
 {
-	return strdup(config_text);
+	return make_draft(in, "add-service", ret);
 }
 
-FAKE(char *, config_fetch_text_to_edit)(struct cli *)
+FAKE(bool, draft_completion)(struct operation *, const struct draft_request *in, struct draft *ret)
 {
-	return strdup(config_text);
+	return make_draft(in, "complete-service", ret);
 }
 
-FAKE(bool, service_is_config_active)(struct cli *, const char *expected)
+FAKE(bool, draft_removal)(struct operation *, const struct draft_request *in, struct draft *ret)
 {
-	return strcmp(config_text, expected) == 0 &&
-	       !(cluster.edited_after && strstr(actions, cluster.edited_after));
+	(void)make_draft(in, "remove-service", ret);
+	ret->units = parse_json("['app.service']");
+	edit_concurrently();
+	return true;
 }
 
-FAKE(json_t *, service_apply_text)
-(struct cli *cli, const char *text, const char *option, enum apply_output)
+FAKE(bool, draft_is_applied)(struct operation *, const struct draft_request *, bool)
 {
-	if (strcmp(option ?: "", "--dry-run") == 0)
-		return json_object();
-	log_action("apply %s%s%s", text, option ? " " : "", option ?: "");
-	if (strcmp(text, cluster.failing_text ?: "") == 0) {
-		cli->failure = cluster.failure;
-		return NULL;
-	}
-	config_text = text;
-	return json_object();
+	return strcmp(runner_world->text, "old") != 0;
 }
 
-FAKE(json_t *, service_run_command)(struct cli *, const char *const words[], FILE *)
+static bool apply_text(const char *text)
 {
-	log_action("%s %s %s", words[0], words[1], words[2]);
-	return json_object();
+	log_action("apply %s", text);
+	return strcmp(text, cluster.failing_text ?: "") != 0;
 }
 
-/* Runs a command that must print `message` as an error, and returns its actions. */
-static const char *run(const char *line, enum cli_exit code, const char *message)
+static const char *messages; /* of the last command */
+
+/* Runs a command that must print `message`, and returns its actions. */
+static const char *run(const char *line, int code, const char *message)
 {
+	bool adds = strncmp(line, "service add ", strlen("service add ")) == 0;
+
 	clear_actions();
-	expect_cli(line, code, "", message);
+	messages = expect_operation(adds ? plan_service_add : plan_service_remove,
+				    strchr(line + strlen("service "), ' '), code);
+	assert_has(messages, message);
 	return actions;
 }
 
@@ -182,13 +193,12 @@ static const char *run(const char *line, enum cli_exit code, const char *message
 TEST(addition_sets_its_keys_although_the_witness_is_offline)
 {
 	cluster = (struct cluster){0};
-	assert_has(run(ADD " --local-data", CLI_OK, ""),
-		   "plan add-service read_only_shares local_data\n"
-		   "n1 describe-profile\nn2 describe-profile\n"
-		   "n1 take-lock\nn2 describe-lock\nn1 claim\nn2 claim\napply add-service\n");
+	assert_has(run(ADD " --local-data", OPERATION_OK, ""),
+		   "plan add-service read_only_shares local_data\napply add-service\n");
+	assert_has(actions, "n1 take-lock\nn2 describe-lock\nn1 claim\nn2 claim\n");
 	assert_has(actions, "local_data check of app.service\n");
 	assert_has(actions, "apply complete-service\n");
-	assert_lacks(run(ADD, CLI_OK, ""), "local_data");
+	assert_lacks(run(ADD, OPERATION_OK, ""), "local_data");
 }
 
 TEST(addition_changes_nothing_without_the_lock)
@@ -201,7 +211,7 @@ TEST(addition_changes_nothing_without_the_lock)
 
 	EACH (output, outputs) {
 		cluster = (struct cluster){.outputs = *output};
-		assert_lacks(run(ADD, CLI_FAILED, "nothing was changed"), "apply");
+		assert_lacks(run(ADD, OPERATION_FAILED, "nothing was changed"), "apply");
 		assert_lacks(actions, "claim");
 	}
 }
@@ -209,8 +219,8 @@ TEST(addition_changes_nothing_without_the_lock)
 TEST(isolation_is_chosen_without_a_question)
 {
 	cluster = (struct cluster){.plan = "{'needs_isolation': true}"};
-	assert_lacks(run(ADD " --no-isolate", CLI_FAILED, "watchdog=true"), "apply");
-	assert_has(run(ADD, CLI_OK, ""), "apply add-service");
+	assert_lacks(run(ADD " --no-isolate", OPERATION_FAILED, "watchdog=true"), "apply");
+	assert_has(run(ADD, OPERATION_OK, ""), "apply add-service");
 }
 
 #define ADD_DISK       ADD " --yes --disk /dev/a --mount-point /srv"
@@ -221,13 +231,13 @@ TEST(disk_is_reserved_only_if_every_node_can_reserve_it)
 {
 	cluster = (struct cluster){.plan = NEW_DISK ", 'reservation': {'device': '/dev/a'}}"};
 	cluster.outputs = "{" RESERVES("n1") ", " RESERVES("n2") "}";
-	assert_lacks(run(ADD_DISK " --dry-run", CLI_OK, ""), "not_reserved");
+	assert_lacks(run(ADD_DISK " --dry-run", OPERATION_OK, ""), "not_reserved");
 	cluster.outputs = "{" RESERVES("n1") ", 'n2 test-reservation': {'obstacle': 'no SCSI'}}";
-	assert_has(run(ADD_DISK " --dry-run", CLI_OK, ""), "not_reserved");
+	assert_has(run(ADD_DISK " --dry-run", OPERATION_OK, ""), "not_reserved");
 	cluster.outputs = "{" RESERVES("n1") ", 'n2 test-reservation': {'error': 'no answer'}}";
-	assert_lacks(run(ADD_DISK, CLI_FAILED, "n2 cannot use /dev/a"), "apply");
+	assert_lacks(run(ADD_DISK, OPERATION_FAILED, "n2 cannot use /dev/a"), "apply");
 	cluster.outputs = "{" RESERVES("n1") ", 'n2 test-reservation': null}";
-	assert_lacks(run(ADD_DISK, CLI_FAILED, "n2 is online"), "apply");
+	assert_lacks(run(ADD_DISK, OPERATION_FAILED, "n2 is online"), "apply");
 }
 
 #define HAS_SCRIPT "'n1 describe-profile': {'durability': '/a.sh'}"
@@ -242,16 +252,17 @@ TEST(service_that_would_lose_writes_needs_consent)
 
 	EACH (output, outputs) {
 		cluster = (struct cluster){.plan = NEW_DISK "}", .outputs = *output};
-		assert_lacks(run(ADD_DISK, CLI_FAILED, "--accept-data-loss"), "apply");
-		(void)run(ADD_DISK " --dry-run --accept-data-loss", CLI_OK, "");
+		assert_lacks(run(ADD_DISK, OPERATION_FAILED, "--accept-data-loss"), "apply");
+		(void)run(ADD_DISK " --dry-run --accept-data-loss", OPERATION_OK, "");
 		cluster.plan = NULL;
-		(void)run(ADD " --dry-run", CLI_OK, "");
+		(void)run(ADD " --dry-run", OPERATION_OK, "");
 	}
 	cluster =
 		(struct cluster){.plan = NEW_DISK "}",
 				 .outputs = "{" HAS_SCRIPT ", 'n1 test-durability': "
 					    "{'lines': ['It starts empty.'], 'mandatory': true}}"};
-	assert_lacks(run(ADD_DISK " --accept-data-loss", CLI_FAILED, "It starts empty"), "apply");
+	assert_lacks(run(ADD_DISK " --accept-data-loss", OPERATION_FAILED, "It starts empty"),
+		     "apply");
 }
 
 TEST(unknown_application_gets_the_option_sync_unless_the_loss_is_accepted)
@@ -259,10 +270,11 @@ TEST(unknown_application_gets_the_option_sync_unless_the_loss_is_accepted)
 	cluster = (struct cluster){.plan = NEW_DISK "}",
 				   .outputs = "{'n1 describe-profile': {'units': null}, "
 					      "'n2 describe-profile': {'units': null}}"};
-	assert_has(run(ADD_DISK " --dry-run", CLI_OK, ""), "options sync");
-	assert_lacks(run(ADD_DISK " --dry-run --accept-data-loss", CLI_OK, ""), "options sync");
+	assert_has(run(ADD_DISK " --dry-run", OPERATION_OK, ""), "options sync");
+	assert_lacks(run(ADD_DISK " --dry-run --accept-data-loss", OPERATION_OK, ""),
+		     "options sync");
 	cluster.outputs = NULL;
-	assert_lacks(run(ADD_DISK " --dry-run", CLI_OK, ""), "options sync");
+	assert_lacks(run(ADD_DISK " --dry-run", OPERATION_OK, ""), "options sync");
 }
 
 TEST(file_server_needs_the_option_sync_on_the_disk_of_its_group)
@@ -273,39 +285,38 @@ TEST(file_server_needs_the_option_sync_on_the_disk_of_its_group)
 	cluster = (struct cluster){
 		.plan = format_text(plan, "nodev"),
 		.outputs = "{'n1 describe-profile': {'mount_options': 'sync', 'data': ['/srv']}}"};
-	(void)run(ADD " --dry-run", CLI_FAILED, "holdfast set resource:d options=nodev,sync");
-	(void)run(ADD " --dry-run --local-data=/srv", CLI_OK, "");
+	(void)run(ADD " --dry-run", OPERATION_FAILED, "holdfast set resource:d options=nodev,sync");
+	(void)run(ADD " --dry-run --local-data=/srv", OPERATION_OK, "");
 	cluster.plan = format_text(plan, "sync,nodev");
-	(void)run(ADD " --dry-run", CLI_OK, "");
+	(void)run(ADD " --dry-run", OPERATION_OK, "");
 }
 
 TEST(yes_does_not_choose_a_clone)
 {
 	cluster = (struct cluster){.plan = "{'needs_clone': true}"};
-	assert_lacks(run(ADD " --yes", CLI_USAGE, "add --clone"), "apply");
+	assert_lacks(run(ADD " --yes", OPERATION_USAGE, "add --clone"), "apply");
 }
 
 /* Only new processes get the restrictions on sockets. */
 TEST(running_service_is_restarted_for_its_isolation_after_confirmation)
 {
 	cluster = (struct cluster){.outputs = "{'n1 inspect': {'running': true}}"};
-	assert_lacks(run(ADD, CLI_USAGE, "requires confirmation"), "apply");
-	assert_lacks(run(ADD " --yes --dry-run", CLI_OK, ""), "apply");
-	assert_has(run(ADD " --yes", CLI_OK, ""), "resource restart app-service\n");
+	assert_lacks(run(ADD, OPERATION_USAGE, "requires confirmation"), "apply");
+	assert_lacks(run(ADD " --yes --dry-run", OPERATION_OK, ""), "apply");
+	assert_has(run(ADD " --yes", OPERATION_OK, ""), "ResourceRestart app-service\n");
 }
 
 /* Field case data-4 */
 TEST(running_service_is_restarted_unless_the_administrator_declines)
 {
 	cluster = (struct cluster){.outputs = RUNS_ON_N1};
-	assert_lacks(run(ADD " --yes --no-restart", CLI_FAILED, "must be restarted"), "apply");
+	assert_lacks(run(ADD " --yes --no-restart", OPERATION_FAILED, "must be restarted"),
+		     "apply");
 	cluster.plan = "{'isolated': false}";
-	assert_has(run(ADD " --yes", CLI_OK, ""), "resource restart app-service\n");
-	config_text = "old";
-	assert_lacks(run(ADD " --yes --no-restart", CLI_OK, ""), "resource restart");
-	config_text = "old";
+	assert_has(run(ADD " --yes", OPERATION_OK, ""), "ResourceRestart app-service\n");
+	assert_lacks(run(ADD " --yes --no-restart", OPERATION_OK, ""), "ResourceRestart");
 	cluster.plan = "{'isolated': false, 'protection': 'clone'}";
-	assert_has(run(ADD " --yes", CLI_OK, ""), "resource restart app-service\n");
+	assert_has(run(ADD " --yes", OPERATION_OK, ""), "ResourceRestart app-service\n");
 }
 
 /* K18 */
@@ -321,7 +332,7 @@ TEST(service_with_a_leak_or_with_local_data_is_removed_again)
 
 	EACH (row, rows) {
 		cluster = *row;
-		assert_has(run(ADD, CLI_FAILED, "was not added"), "apply old --stop-groups\n");
+		assert_has(run(ADD, OPERATION_FAILED, "was not added"), "apply old\n");
 	}
 }
 
@@ -331,10 +342,10 @@ TEST(service_with_a_leak_or_with_local_data_is_removed_again)
 TEST(best_effort_isolation_does_not_restrict_a_running_service)
 {
 	cluster = (struct cluster){"{'n1 inspect': {'running': true}}", .plan = BEST_EFFORT};
-	assert_lacks(run(ADD " --no-restart", CLI_OK, ""), "resource restart");
+	assert_lacks(run(ADD " --no-restart", OPERATION_OK, ""), "ResourceRestart");
 	assert_lacks(actions, "read_only_shares");
 	assert_lacks(actions, "not_isolated_because");
-	assert_has(run(ADD " --no-isolate --yes", CLI_OK, ""), "not_isolated_because");
+	assert_has(run(ADD " --no-isolate --yes", OPERATION_OK, ""), "not_isolated_because");
 }
 
 TEST(best_effort_isolation_is_left_out_if_any_node_has_an_obstacle)
@@ -348,43 +359,111 @@ TEST(best_effort_isolation_is_left_out_if_any_node_has_an_obstacle)
 
 	EACH (output, outputs) {
 		cluster = (struct cluster){.outputs = *output, .plan = BEST_EFFORT};
-		assert_has(run(ADD " --dry-run", CLI_OK, ""), "it cannot be isolated on n2: ");
+		assert_has(run(ADD " --dry-run", OPERATION_OK, ""),
+			   "it cannot be isolated on n2: ");
 		cluster.plan = "{'prefers_isolation': true}";
-		assert_has(run(ADD " --dry-run", CLI_OK, ""), "it cannot be isolated on n2: ");
+		assert_has(run(ADD " --dry-run", OPERATION_OK, ""),
+			   "it cannot be isolated on n2: ");
 	}
 }
 
 TEST(former_instance_starts_only_after_the_cluster_has_given_up_the_service)
 {
-	cluster = (struct cluster){RUNS_ON_N1, LEAKS, .failure = CLI_FAILED};
-	assert_has(run(ADD " --yes", CLI_FAILED, "was not added"),
-		   "apply old --stop-groups\nn1 release\nn1 enable\nn1 start\n");
+	cluster = (struct cluster){RUNS_ON_N1, .later = LEAKS};
+	assert_has(run(ADD " --yes", OPERATION_FAILED, "was not added"),
+		   "apply old\nn1 release\nn1 enable\nn1 start\n");
 	cluster.failing_text = "old";
-	assert_lacks(run(ADD " --yes", CLI_FAILED, "is still configured"), "n1 start");
+	assert_lacks(run(ADD " --yes", OPERATION_FAILED, "is still configured"), "n1 start");
 }
 
-TEST(former_instance_does_not_start_while_the_addition_may_still_take_effect)
+TEST(former_instance_returns_if_the_nodes_refuse_the_configuration)
 {
 	cluster = (struct cluster){RUNS_ON_N1, .failing_text = "add-service"};
-	cluster.failure = CLI_TIMEOUT;
-	assert_lacks(run(ADD " --yes", CLI_TIMEOUT, "remain disabled"), "n1 enable");
-	cluster.failure = CLI_FAILED;
-	assert_has(run(ADD " --yes", CLI_FAILED, "did not accept"), "n1 enable");
+	assert_has(run(ADD " --yes", OPERATION_FAILED, "did not accept"), "n1 enable");
+}
+
+/* The last action on a unit must agree with the configuration, or it would run twice or nowhere. */
+TEST(addition_is_finished_or_undone_wherever_its_runner_dies)
+{
+	static const struct cluster rows[] = {{.outputs = RUNS_ON_N1},
+					      {RUNS_ON_N1, .later = LEAKS}};
+
+	EACH (row, rows) {
+		int n = 2;
+
+		cluster = *row;
+		for (; clear_actions(),
+		       kill_and_resume(plan_service_add, "app --address 10.0.0.100/24 --yes", n);
+		     n++) {
+			bool is_undone = strcmp(runner_world->text, "old") == 0;
+
+			assert_true(is_undone == (row->later || n == 2));
+			if (!is_undone)
+				assert_string_equal(runner_world->text, "complete-service");
+			assert_true(!strstr(actions, "n1 enable") == !(is_undone && n > 2));
+			if (strstr(actions, "n1 start"))
+				assert_lacks(strstr(actions, "n1 start"), "apply");
+		}
+		assert_true(n > 5);
+	}
+}
+
+TEST(service_is_recorded_only_if_every_node_can_read_the_record)
+{
+	cluster = (struct cluster){0};
+	assert_lacks(run(ADD, OPERATION_OK, ""), "identity");
+	cluster.witness = "'status': 'Offline', 'keyless': true";
+	assert_has(run(ADD, OPERATION_OK, ""), "identity");
+	cluster.witness = "'status': 'Online'";
+	assert_has(run(ADD, OPERATION_OK, ""), "identity");
+	cluster.outputs = "{'n3 describe-version': {'failure': 'any text'}}";
+	assert_lacks(run(ADD, OPERATION_OK, ""), "identity");
+}
+
+TEST(dry_run_finds_an_address_that_cannot_be_used)
+{
+	cluster = (struct cluster){"{'n2 query-address': {'obstacle': 'no subnet'}}",
+				   .is_new_group = true};
+	(void)run(ADD " --dry-run", OPERATION_FAILED, "n2: cannot use the address 10.0.0.100");
+	cluster.outputs = "{'n2 query-address': {'in_use': true}}";
+	(void)run(ADD " --dry-run", OPERATION_FAILED, "another machine");
+	cluster.outputs =
+		"{'n2 query-address': {'in_use': true}, 'n1 query-address': {'is_own': true}}";
+	(void)run(ADD " --dry-run", OPERATION_OK, "All checks passed");
+}
+
+TEST(plan_for_a_packaged_server_has_at_most_eight_lines)
+{
+	size_t n = 0;
+
+	cluster = (struct cluster){"{'n1 inspect': {'running': true, 'enabled': true}, "
+				   "'n2 inspect': {'running': true, 'enabled': true}, "
+				   "'n1 find-data': {'runs_as_root': true}, "
+				   "'n1 describe-profile': {'limits': 'Deploy its files.'}}",
+				   .plan = "{'needs_isolation': true, 'protection': 'isolation'}",
+				   .is_new_group = true};
+	(void)run(ADD " --dry-run", OPERATION_OK, "will be restarted once");
+	for (const char *at = messages; (at = strchr(at, '\n')); at++)
+		n++;
+	assert_in_range(n, 1, 8);
+	assert_lacks(messages, "processes of root");
+	(void)run(ADD " --dry-run --verbose", OPERATION_OK, "processes of root");
 }
 
 TEST(undo_keeps_an_earlier_leak_of_the_group)
 {
 	cluster = (struct cluster){.later = LEAKS, .has_leak = true};
-	assert_lacks(run(ADD, CLI_FAILED, "was not added"), "clear-leak");
+	assert_lacks(run(ADD, OPERATION_FAILED, "was not added"), "GroupClearLeak");
 }
 
 TEST(concurrent_change_of_the_configuration_is_not_overwritten)
 {
 	cluster = (struct cluster){.edited_after = "plan"};
-	assert_lacks(run(ADD, CLI_FAILED, "has changed meanwhile"), "apply");
-	assert_lacks(run("service remove app --yes", CLI_FAILED, "has changed meanwhile"), "apply");
-	cluster = (struct cluster){.edited_after = "apply", .later = LEAKS};
-	assert_lacks(run(ADD, CLI_FAILED, "is still configured"), "apply old");
+	assert_lacks(run(ADD, OPERATION_FAILED, "has changed meanwhile"), "apply");
+	assert_lacks(run("service remove app --yes", OPERATION_FAILED, "has changed meanwhile"),
+		     "apply");
+	cluster = (struct cluster){.edited_after = "find-check", .later = LEAKS};
+	assert_lacks(run(ADD, OPERATION_FAILED, "is still configured"), "apply old");
 }
 
 /* ---- service remove ---- */
@@ -392,117 +471,35 @@ TEST(concurrent_change_of_the_configuration_is_not_overwritten)
 TEST(removal_needs_confirmation_and_stops_the_service)
 {
 	cluster = (struct cluster){0};
-	assert_lacks(run("service remove app", CLI_USAGE, "requires confirmation"), "apply");
-	assert_lacks(run("service remove app --yes --dry-run", CLI_OK, ""), "apply");
-	assert_has(run("service remove app --yes", CLI_OK, ""),
-		   "apply remove-service --stop-groups\n");
+	assert_lacks(run("service remove app", OPERATION_USAGE, "requires confirmation"), "apply");
+	assert_lacks(run("service remove app --yes --dry-run", OPERATION_OK, ""), "apply");
+	assert_has(run("service remove app --yes", OPERATION_OK, ""), "apply remove-service\n");
 }
 
 TEST(removal_deletes_only_an_unfinished_copy_after_confirmation)
 {
 	cluster = (struct cluster){.volume = "'group': 'data'"};
-	assert_lacks(run("service remove app", CLI_USAGE, "requires confirmation"), "delete");
-	assert_lacks(run("service remove app --yes --dry-run", CLI_OK, ""), "delete");
-	assert_has(run("service remove app --yes", CLI_OK, ""), "volume delete data\n");
+	assert_lacks(run("service remove app", OPERATION_USAGE, "requires confirmation"),
+		     "VolumeDelete");
+	assert_lacks(run("service remove app --yes --dry-run", OPERATION_OK, ""), "VolumeDelete");
+	assert_has(run("service remove app --yes", OPERATION_OK, ""), "VolumeDelete data\n");
 	cluster.copy_is_complete = true;
-	assert_lacks(run("service remove app --yes", CLI_FAILED, "may be outdated"), "delete");
+	assert_lacks(run("service remove app --yes", OPERATION_FAILED, "may be outdated"),
+		     "VolumeDelete");
 	cluster.volume = "'group': 'app'";
-	assert_lacks(run("service remove app --yes", CLI_OK, ""), "delete");
+	assert_lacks(run("service remove app --yes", OPERATION_OK, ""), "VolumeDelete");
 }
 
-/* ---- service check and sync (G16c) ---- */
-
-#define FINDINGS                                                                                   \
-	"{'n2 check-standby': {'findings': [{'id': 'plain', 'path': '/etc/app', 'newer': false}, " \
-	"{'id': 'accepted', 'path': '/etc/own', 'accepted': true, 'newer': false}, "               \
-	"{'id': 'guessed', 'path': '/etc/shared', 'guessed': true, 'newer': false}, "              \
-	"{'id': 'package'}]}}"
-
-TEST(sync_copies_accepted_and_guessed_files_only_if_they_are_named)
+TEST(removal_releases_the_units_if_and_only_if_it_has_taken_effect)
 {
-	cluster = (struct cluster){.outputs = FINDINGS};
-	assert_string_equal(
-		run("service sync app --yes", CLI_OK, ""),
-		"n2 check-standby\nn1 rehearse\nn2 rehearse\nn2 sync-standby ['plain']\n");
-	assert_has(run("service sync app /etc --yes", CLI_OK, ""),
-		   "n2 sync-standby ['plain', 'accepted', 'guessed']\n");
-}
+	int n = 2;
 
-TEST(files_are_copied_and_findings_accepted_only_after_confirmation)
-{
-	static const char only_compared[] = "n2 check-standby\nn1 rehearse\nn2 rehearse\n";
-
-	cluster = (struct cluster){.outputs = FINDINGS};
-	assert_string_equal(run("service sync app", CLI_USAGE, "confirmation"), only_compared);
-	assert_string_equal(run("service sync app --yes --dry-run", CLI_OK, ""), only_compared);
-	assert_string_equal(run("service check app --accept", CLI_USAGE, "confirmation"),
-			    "n2 check-standby\n");
-}
-
-/* A finding without the field "newer" may be newer. */
-TEST(file_that_is_or_may_be_newer_is_replaced_only_on_request)
-{
-	static const char *const fields[] = {", 'newer': true", ""};
-
-	EACH (field, fields) {
-		cluster = (struct cluster){
-			.outputs =
-				format_text("{'n2 check-standby': {'findings': [{'id': 'new', "
-					    "'path': '/etc/a', 'newer': false}, {'id': 'edited', "
-					    "'path': '/etc/b', 'action': 'replace'%s}]}}",
-					    *field)};
-		assert_string_equal(run("service sync app /etc --yes", CLI_FAILED, "newer on n2"),
-				    "n2 check-standby\nn1 rehearse\nn2 rehearse\n");
-		assert_has(run("service sync app --yes --replace-newer", CLI_OK, ""),
-			   "n2 sync-standby ['new', 'edited']\n");
+	cluster = (struct cluster){0};
+	for (; clear_actions(), kill_and_resume(plan_service_remove, "app --yes", n); n++) {
+		assert_string_equal(runner_world->text, "remove-service");
+		assert_has(strstr(actions, "apply remove-service"), "n2 release");
 	}
-}
-
-TEST(sync_copies_from_a_standby_on_request)
-{
-	cluster = (struct cluster){.outputs = "{'n1 check-standby': {'source': 'n2', 'findings': "
-					      "[{'id': 'a', 'path': '/etc/a', 'newer': false}]}}"};
-	assert_string_equal(run("service sync app --yes --from n2", CLI_OK, ""),
-			    "n1 check-standby\nn2 rehearse\nn1 rehearse\nn1 sync-standby ['a']\n");
-	(void)run("service sync app --yes --from n3", CLI_USAGE, "not a node that can run");
-}
-
-#define EDITED(node, source)                            \
-	"'" node " check-standby': {'source': '" source \
-	"', 'findings': [{'id': 'a', 'path': '/etc/a', 'newer': true}]}"
-#define BROKEN(node) "'" node " rehearse': {'obstacle': 'it fails the test'}"
-
-TEST(files_that_fail_the_test_never_replace_files_that_may_pass)
-{
-	cluster = (struct cluster){.outputs = "{" EDITED("n1", "n2") ", " BROKEN("n2") "}"};
-	assert_lacks(run("service sync app --yes --from n2 --replace-newer", CLI_FAILED,
-			 "service sync app --from n1"),
-		     "sync-standby");
-	cluster.outputs = "{" EDITED("n2", "n1") ", " BROKEN("n1") "}";
-	assert_lacks(run("service sync app --yes --replace-newer", CLI_FAILED, "files of n1"),
-		     "sync-standby");
-	cluster.outputs = "{" EDITED("n2", "n1") ", " BROKEN("n1") ", 'n2 rehearse': null}";
-	assert_lacks(
-		run("service sync app /etc/a --yes --replace-newer", CLI_FAILED, "files of n1"),
-		"sync-standby");
-}
-
-TEST(newer_files_that_fail_the_test_are_replaced)
-{
-	cluster = (struct cluster){.outputs = "{" EDITED("n2", "n1") ", " BROKEN("n2") "}"};
-	assert_has(run("service sync app --yes", CLI_OK, ""), "n2 sync-standby");
-	cluster.outputs = "{" EDITED("n2", "n1") ", " BROKEN("n2") ", 'n1 rehearse': null}";
-	assert_lacks(run("service sync app --yes", CLI_FAILED, "newer on n2"), "sync-standby");
-}
-
-TEST(standby_that_was_not_compared_does_not_count_as_equal)
-{
-	static const char *const outputs[] = {"{'n2 check-standby': null}",
-					      "{'n2 check-standby': {'compared': false}}"};
-
-	EACH (output, outputs) {
-		cluster = (struct cluster){.outputs = *output};
-		(void)run("service check app", CLI_FAILED, "cannot compare");
-		(void)run("service sync app --yes", CLI_FAILED, "may still differ");
-	}
+	assert_true(n > 3);
+	cluster.failing_text = "remove-service";
+	assert_lacks(run("service remove app --yes", OPERATION_FAILED, ""), "release");
 }

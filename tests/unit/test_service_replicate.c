@@ -4,15 +4,12 @@
  * The real command runs the real steps, mkfs.ext4 and rsync. The volume is a loop device, and each
  * of the nodes n1 and n2 has its own /run/srv and its own units. The daemon and systemd are faked.
  */
-#include "cli/call.h"
-#include "cli/commands/config.h"
-#include "cli/commands/volume.h"
-#include "cli/service/service.h"
+#include "agent/operations/service/service.h"
 #include "include/ipc/volume.h"
 #include "include/proc.h"
 #include "lib/util/program.h"
-#include "tests/unit/fake.h"
 #include "tests/unit/loop_device.h"
+#include "tests/unit/planner_fixture.h"
 #include "tests/unit/step_fixture.h"
 
 #include <linux/loop.h>
@@ -222,74 +219,70 @@ static json_t *list_volumes(void)
 			 "n2");
 }
 
-FAKE(json_t *, call_agent)(struct cli *cli, const char *method, json_t *parameters, uint64_t)
+/* Logs a command as "stop app". */
+static json_t *answer_command(const char *method, const char *object)
 {
+	const char *verb = strstr(method, "Stop")    ? "stop"
+			   : strstr(method, "Start") ? "start"
+						     : "move";
+
+	if (!begin_step(verb, object))
+		return NULL;
+	if (strcmp(object, "app") == 0 && strcmp(verb, "stop") == 0)
+		stop_service();
+	if (strcmp(object, "app") == 0 && strcmp(verb, "start") == 0)
+		w->running = true;
+	return json_object();
+}
+
+static json_t *answer_call(const char *node, const char *method, json_t *parameters)
+{
+	const json_t *object =
+		json_object_get(parameters, "group") ?: json_object_get(parameters, "resource");
+
 	if (strcmp(method, "UnitStep") == 0)
 		return json_pack("{s:o?}", "output",
-				 answer_unit_step(cli->host, field_get_string(parameters, "step"),
+				 answer_unit_step(node, field_get_string(parameters, "step"),
 						  json_object_get(parameters, "input")));
-	if (!begin_step("call", method)) {
-		cli->failure = CLI_FAILED;
+	if (strcmp(method, "GetStatus") == 0)
+		return json_pack("{s:{s:s, s:b, s:[{s:s}], s:[{s:s, s:s, s:s}]}}", "status", "self",
+				 "n1", "quorate", true, "nodes", "name", "n1", "groups", "name",
+				 "app", "status", "Online", "current",
+				 w->passes && w->owner_later ? w->owner_later : w->owner);
+	if (object)
+		return answer_command(method, json_string_value(object));
+	if (!begin_step("call", method))
 		return NULL;
-	}
 	if (strcmp(method, "VolumeList") == 0)
 		return list_volumes();
 	if (strcmp(method, "StorageCheck") == 0)
 		return json_pack("{s:{s:i}}", "output", "free_bytes", 1 << 30);
 	if (strcmp(method, "JobGet") == 0)
 		return json_pack("{s:{s:s}}", "job", "state", "succeeded");
+	if (strcmp(method, "VolumeDelete") == 0)
+		*w->notes = '\0';
 	if (json_object_get(parameters, "notes"))
 		(void)strcpy(w->notes, field_get_string(parameters, "notes"));
 	return json_object();
 }
 
-FAKE(json_t *, call_get_status)(struct cli *)
+static bool apply_text(const char *)
 {
-	return json_pack("{s:s, s:[{s:s, s:s, s:s}]}", "self", "n1", "groups", "name", "app",
-			 "status", "Online", "current",
-			 w->passes && w->owner_later ? w->owner_later : w->owner);
-}
-
-FAKE(json_t *, service_run_command)(struct cli *, const char *const words[], FILE *)
-{
-	if (!begin_step(words[1], words[2]))
-		return NULL;
-	if (strcmp(words[1], "delete") == 0)
-		*w->notes = '\0';
-	if (strcmp(words[2], "app") == 0 && strcmp(words[1], "stop") == 0)
-		stop_service();
-	if (strcmp(words[2], "app") == 0 && strcmp(words[1], "start") == 0)
-		w->running = true;
-	return json_object();
-}
-
-FAKE(json_t *, service_apply_text)
-(struct cli *cli, const char *, const char *option, enum apply_output)
-{
-	if (option && strcmp(option, "--dry-run") == 0)
-		return json_object();
 	if (!w->config_is_refused)
-		cli_flush_and_exit(cli, APPLIED);
-	cli->failure = CLI_FAILED;
-	return NULL;
+		_exit(APPLIED);
+	return false;
 }
 
-FAKE(void, service_make_plan)(struct service *, const char *)
+FAKE(bool, draft_addition)(struct operation *op, const struct draft_request *, struct draft *ret)
 {
-}
-
-FAKE(bool, service_is_config_active)(struct cli *, const char *)
-{
+	*ret = service_of(op)->draft;
+	ret->text = "new";
 	return true;
 }
 
-FAKE(char *, config_fetch_text)(struct cli *)
+FAKE(bool, draft_is_applied)(struct operation *, const struct draft_request *, bool)
 {
-	return strdup("");
-}
-
-FAKE(void, volume_configure_storage)(struct cli *, const char *)
-{
+	return false;
 }
 
 /* Skips the command's pauses. */
@@ -337,56 +330,47 @@ static int teardown(void **state)
 	return umount2("/dev", MNT_DETACH) | root_scratch_remove(state);
 }
 
-static enum cli_exit plan_and_replicate(struct cli *cli, const struct cli_args *args)
+static void plan_replication(struct operation *op, struct plan *plan)
 {
-	struct service s = service_new(cli);
+	struct service *s = service_of(op);
 
-	s.unit = w->unit;
-	list_append(s.resolved.units, (struct service_unit){.unit = s.unit});
-	list_append(s.instances,
+	s->unit = w->unit;
+	list_append(s->resolved.units, (struct service_unit){.unit = s->unit});
+	list_append(s->instances,
 		    (struct instance){
-			    .node = "n1", .unit = s.unit, .running = w->running, .stop = true});
-	s.plan.nodes = json_pack("[s, s]", "n1", "n2");
-	s.plan.stem = s.plan.group = "app";
-	s.plan.volume_group = "vg";
-	s.plan.is_protected = w->is_protected;
+			    .node = "n1", .unit = s->unit, .running = w->running, .stop = true});
+	s->draft.nodes = json_pack("[s, s]", "n1", "n2");
+	s->draft.stem = s->draft.group = "app";
+	s->draft.volume_group = "vg";
+	s->draft.is_protected = w->is_protected;
 	if (w->has_volume) {
-		list_append(s.plan.disks,
+		list_append(s->draft.disks,
 			    (struct planned_disk){.device = DEVICE,
 						  .mount_point = in_scratch("mounted")});
-		list_append(s.plan.resources,
-			    (struct planned_unit){.unit = s.unit, .resource = "app"});
+		list_append(s->draft.resources,
+			    (struct planned_unit){.unit = s->unit, .resource = "app"});
 	}
-	service_read_storage_options(&s, args);
-	service_plan_migration(&s, args);
+	service_read_storage_options(s);
+	service_plan_migration(s);
 	if (w->notes_after_plan)
 		(void)strcpy(w->notes, w->notes_after_plan);
-	service_carry_out_plan(&s);
-	return CLI_OK;
+	service_add_steps(s, plan);
 }
 
 /* Runs the command with --from NODE, unless that is NULL. Returns its messages. */
 static const char *replicate_from(const char *node, int wanted_code)
 {
-	struct cli_args args = {.options = cli_find_command("service", "add")->options};
-	FILE *out = cli_capture_open();
-	struct cli cli = {.in = stdin, .out = out, .err = out, .command = "service add"};
-	const char *text;
-	int code;
+	const char *line = w->has_volume      ? ""
+			   : w->finds_no_data ? "--replicate"
+					      : "--replicate=" DIRECTORY;
 
-	args.value[cli_find_option(args.options, "--replicate") - args.options] =
-		w->finds_no_data ? "" : DIRECTORY;
-	if (w->has_volume)
-		args.value[cli_find_option(args.options, "--replicate") - args.options] = NULL;
-	args.value[cli_find_option(args.options, "--from") - args.options] = node;
-	args.value[cli_find_option(args.options, "--data") - args.options] = w->more_data;
+	if (node)
+		line = format_text("%s --from=%s", line, node);
+	if (w->more_data)
+		line = format_text("%s --data=%s", line, w->more_data);
 	*w->log = '\0';
 	w->passes = 0;
-	code = (int)cli_run_function_in_child(&cli, plan_and_replicate, &args, false);
-	text = keep_until_exit(cli_capture_finish(out));
-	if (code != wanted_code)
-		fail_msg("exit code %d after %s\n%s", code, w->log, text);
-	return text;
+	return expect_operation(plan_replication, line, wanted_code);
 }
 
 static const char *replicate(int wanted_code)
@@ -431,7 +415,7 @@ static void expect_volume_to_equal(const char *directory)
 /* The service runs on its original again, and nothing of the attempt is left. */
 static void expect_undone(const char *message)
 {
-	assert_has(replicate(CLI_FAILED), message);
+	assert_has(replicate(OPERATION_FAILED), message);
 	assert_true(exists("n1/data/table") && !exists("n1/data" ORIGINAL_SUFFIX));
 	assert_false(exists("n1/units/" UNIT ".d") || exists("n2/units/" UNIT ".d"));
 	assert_true(w->running);
@@ -520,10 +504,10 @@ TEST(directory_is_added_to_the_volume_of_a_protected_service, setup, teardown)
 	w->is_protected = w->has_volume = true;
 	w->more_data = DIRECTORY;
 	w->last_writes = "echo later >table";
-	assert_has(replicate(CLI_FAILED), "is not mounted");
+	assert_has(replicate(OPERATION_FAILED), "is not mounted");
 	shell_in_scratch("mkfs.ext4 -q " DEVICE "; mount " DEVICE " mounted; touch mounted/old; "
 			 "chown nobody mounted");
-	assert_has(replicate(CLI_FAILED), "an account other than root");
+	assert_has(replicate(OPERATION_FAILED), "an account other than root");
 	shell_in_scratch("chown root mounted");
 	(void)replicate(APPLIED);
 	assert_lacks(w->log, "VolumeCreate");
@@ -633,7 +617,7 @@ TEST(service_that_has_moved_meanwhile_is_not_switched, setup, teardown)
 TEST(volume_that_another_command_has_created_meanwhile_is_not_touched, setup, teardown)
 {
 	w->notes_after_plan = "{\"unit\": \"app.service\"}";
-	assert_non_null(strstr(replicate(CLI_FAILED), "has changed meanwhile"));
+	assert_non_null(strstr(replicate(OPERATION_FAILED), "has changed meanwhile"));
 	assert_string_equal(w->notes, w->notes_after_plan);
 	assert_int_equal(w->passes, 0);
 }
@@ -642,7 +626,7 @@ TEST(volume_that_another_command_has_created_meanwhile_is_not_touched, setup, te
 
 static void expect_only_the_volume_to_count(void)
 {
-	assert_has(replicate(CLI_FAILED), "its data have moved");
+	assert_has(replicate(OPERATION_FAILED), "its data have moved");
 	assert_false(w->running);
 	assert_true(*w->notes);
 	assert_has(read_guards("n1"), "complete=yes");
@@ -706,8 +690,44 @@ TEST(copy_that_no_guard_accounts_for_is_not_replaced, setup, teardown)
 {
 	(void)replicate(APPLIED);
 	shell_in_scratch("rm n?/" GUARDS "; echo other >n1/data/table");
-	assert_has(replicate(CLI_FAILED), "already has the directory .holdfast/run-srv-data");
+	assert_has(replicate(OPERATION_FAILED), "already has the directory .holdfast/run-srv-data");
 	expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
+}
+
+/* The runner dies before each record of its journal in turn. */
+TEST(move_is_finished_or_undone_wherever_its_runner_dies, setup, teardown)
+{
+	for (int is_protected = 0; is_protected < 2; is_protected++) {
+		unsigned int finished = 0, undone = 0;
+		const char *messages;
+
+		for (int n = 2;; n++) {
+			shell_in_scratch("rm -rf n1/data* n?/units/*; mkdir n1/data; "
+					 "echo first >n1/data/table");
+			*w = (struct world){
+				.unit = UNIT, .loop = w->loop, .owner = "n1", .running = true};
+			w->is_protected = is_protected;
+			w->last_writes = "echo later >table";
+			reset_runner_world();
+			runner_world->dies_at = n;
+			if (run_planner(plan_replication, "--replicate=" DIRECTORY, &messages) !=
+			    RUNNER_KILLED)
+				break;
+			if (run_planner(NULL, "", &messages) == APPLIED) {
+				finished++;
+				assert_string_equal(
+					scratch_read("n1/data" ORIGINAL_SUFFIX "/table"),
+					"later\n");
+				expect_volume_to_equal("n1/data" ORIGINAL_SUFFIX);
+				continue;
+			}
+			undone++;
+			assert_true(w->running && !*w->notes && exists("n1/data/table"));
+			assert_false(exists("n1/units/" UNIT ".d") ||
+				     exists("n2/units/" UNIT ".d"));
+		}
+		assert_true(finished > 0 && undone > 3);
+	}
 }
 
 /* ---- notes that an operator has written (field case root-4) ---- */
@@ -721,7 +741,7 @@ static void forge_notes(const char *directory, bool complete)
 
 static void expect_notes_to_be_refused(const char *message)
 {
-	assert_has(replicate(CLI_FAILED), message);
+	assert_has(replicate(OPERATION_FAILED), message);
 	assert_true(exists("n1/data/table") && exists("n1/other/file") && exists("n2/other/file"));
 	assert_int_equal(w->passes, 0);
 	assert_true(w->running);
@@ -753,7 +773,7 @@ TEST(notes_cannot_complete_a_copy_whose_last_pass_has_failed, setup, teardown)
 {
 	w->copy_is_terminated = true;
 	w->failing_step = "n1 undo-copy";
-	(void)replicate(CLI_FAILED);
+	(void)replicate(OPERATION_FAILED);
 	assert_lacks(read_guards("n1"), "complete");
 	w->failing_step = NULL;
 	w->copy_is_terminated = false;
@@ -807,7 +827,7 @@ TEST(data_come_from_the_only_node_that_has_any, setup, teardown)
 TEST(administrator_chooses_between_two_nodes_with_data, setup, teardown)
 {
 	shell_in_scratch("echo other >n2/data/table");
-	assert_has(replicate(CLI_USAGE), "--from");
+	assert_has(replicate(OPERATION_USAGE), "--from");
 	assert_int_equal(w->passes, 0);
 	(void)replicate_from("n2", APPLIED);
 	expect_volume_to_equal("n2/data" ORIGINAL_SUFFIX);
@@ -818,7 +838,7 @@ TEST(data_of_a_protected_service_come_from_its_owner, setup, teardown)
 	shell_in_scratch("echo other >n2/data/table");
 	w->is_protected = true;
 	w->owner = "n2";
-	assert_has(replicate_from("n1", CLI_FAILED), "runs on n2");
+	assert_has(replicate_from("n1", OPERATION_FAILED), "runs on n2");
 	(void)replicate(APPLIED);
 	expect_volume_to_equal("n2/data" ORIGINAL_SUFFIX);
 }
@@ -827,7 +847,7 @@ TEST(empty_directory_of_the_owner_hides_no_data_of_a_standby, setup, teardown)
 {
 	w->is_protected = true;
 	w->owner = "n2";
-	assert_has(replicate(CLI_FAILED), "holdfast group move app n1");
+	assert_has(replicate(OPERATION_FAILED), "holdfast group move app n1");
 	(void)replicate_from("n2", APPLIED);
 }
 
@@ -838,7 +858,7 @@ TEST(directory_that_two_nodes_have_written_is_added_only_with_its_source, setup,
 	w->is_protected = true;
 	w->owner = "n2";
 	w->more_data = DIRECTORY;
-	assert_has(replicate(CLI_FAILED), "has files on n2, and some on n1");
+	assert_has(replicate(OPERATION_FAILED), "has files on n2, and some on n1");
 	assert_int_equal(w->passes, 0);
 	(void)replicate_from("n2", APPLIED);
 }
@@ -846,9 +866,9 @@ TEST(directory_that_two_nodes_have_written_is_added_only_with_its_source, setup,
 TEST(missing_or_emptied_directory_is_not_taken_for_the_data, setup, teardown)
 {
 	shell_in_scratch("mv n1/data n1/data" ORIGINAL_SUFFIX);
-	assert_has(replicate(CLI_FAILED), "does not exist");
+	assert_has(replicate(OPERATION_FAILED), "does not exist");
 	shell_in_scratch("mkdir n1/data");
-	assert_has(replicate(CLI_FAILED), "is empty");
+	assert_has(replicate(OPERATION_FAILED), "is empty");
 }
 
 /* ---- single steps ---- */

@@ -12,6 +12,7 @@
 #include "agent/operations/steps/steps.h"
 #include "lib/service/message.h"
 #include "lib/util/alloc.h"
+#include "lib/util/unit_name.h"
 
 #include <systemd/sd-bus.h>
 
@@ -63,7 +64,6 @@ sd_bus_message *unit_open_array(const char *unit, const char *interface, const c
 				const char *type);
 /* Replaces %I in `text` with the unit's instance name, with slashes for its dashes. */
 json_t *unit_insert_instance(const char *unit, const char *text);
-bool unit_has_suffix(const char *unit, const char *suffix);
 bool unit_is_running(const char *unit);
 /* Returns whether `systemctl disable` would keep the unit from starting at boot. */
 bool unit_is_enabled(const char *unit);

@@ -47,7 +47,7 @@ static json_t *list_aliases(const char *unit, const char *unit_file)
 		if (strncmp(line, "Alias=", strlen("Alias=")) != 0)
 			continue;
 		for (line += strlen("Alias="); (name = strsep(&line, " \t"));)
-			if (unit_has_suffix(name, strrchr(unit, '.')) && !strpbrk(name, "/%@") &&
+			if (unit_name_has_type(name, strrchr(unit, '.')) && !strpbrk(name, "/%@") &&
 			    strcmp(name, unit) != 0)
 				(void)json_array_append_new(aliases, json_string(name));
 	}
@@ -107,7 +107,7 @@ static json_t *list_sockets(const char *unit)
 	const char *name;
 
 	for (size_t i = 0; (name = json_string_value(json_array_get(triggers, i))); i++)
-		if (unit_has_suffix(name, ".socket"))
+		if (unit_name_has_type(name, ".socket"))
 			(void)json_array_append_new(sockets, json_string(name));
 	return sockets;
 }

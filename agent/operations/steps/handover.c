@@ -208,7 +208,7 @@ static void write_address_unit(const struct handover *handover)
 		    out);
 	/* Sockets and timers start before the network, so this order would be a cycle for them. */
 	each_string (unit, handover->units)
-		if (unit_has_suffix(check_unit_name(unit), ".service"))
+		if (unit_name_has_type(check_unit_name(unit), ".service"))
 			(void)fprintf(out, "Before=%s\n", unit);
 	/* If the service is added to the cluster again, its addresses must not stay behind. */
 	each_string (unit, handover->units)

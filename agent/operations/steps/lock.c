@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * A node's lock for `service add` (cli/service/lock.c). A step ends before the command does, so it
+ * A node's lock for `service add` (../service/lock.c). A step ends before the command does, so it
  * only records the holder. The record counts while that process has its memfd open, which rules out
  * a zombie and a reused process ID.
  */

@@ -32,7 +32,7 @@
 #define LAST_LINE	"\nThe copy %s is complete.\n"
 #define TOOL_TIMEOUT_US (30 * USEC_PER_SEC)
 #define LOG_TAIL_SIZE	1024
-#define UNIT_NAME_SIZE	(FINGERPRINT_SIZE + 32)
+#define JOB_NAME_SIZE	(FINGERPRINT_SIZE + 32)
 /* The times of files have the granularity of a clock tick, or of the file system. */
 #define MTIME_SLACK_S	  2
 #define CLOCK_TICK_MAX_US 20000
@@ -114,24 +114,6 @@ static void resolve_directory(const char *path, char ret[static PATH_MAX])
 	step_fail("cannot resolve %.200s", path);
 }
 
-bool migrate_name_copy(const char *directory, char ret[static COPY_NAME_SIZE])
-{
-	size_t n = 0;
-
-	for (const char *c = directory + strspn(directory, "/"); *c; c++) {
-		if (n + sizeof "%2d" > COPY_NAME_SIZE)
-			return false;
-		if (*c == '-' || *c == '%' || *c == '.')
-			n += (size_t)sprintf(ret + n, "%%%02x", *c);
-		else if (*c == '/')
-			ret[n++] = '-';
-		else
-			ret[n++] = *c;
-	}
-	ret[n] = '\0';
-	return n > 0;
-}
-
 static void check_directory(const char *directory)
 {
 	static const char *const needed[] = {"/etc/holdfast", "/var/lib/holdfast", "/usr/libexec",
@@ -155,7 +137,7 @@ static void check_directory(const char *directory)
 		if (contains_path(directory, needed[i]))
 			step_fail("%s cannot be moved, because it contains %s", directory,
 				  needed[i]);
-	if (!migrate_name_copy(directory, name))
+	if (!layout_name_copy(directory, name))
 		step_fail("the name %.200s is too long", directory);
 	while ((mount = mountinfo_next(&table)))
 		if (contains_path(directory, mountinfo_unescape(mount->target, resolved)))
@@ -343,19 +325,18 @@ static json_t *grow_file_system(const char *volume)
 /* ---- the copy, in a transient unit, because it may take hours ---- */
 
 /* A device has one copy at a time. */
-static void name_job(const char *device, char unit[static UNIT_NAME_SIZE],
-		     char log[static PATH_MAX])
+static void name_job(const char *device, char unit[static JOB_NAME_SIZE], char log[static PATH_MAX])
 {
 	char id[FINGERPRINT_SIZE];
 
 	fingerprint_data(device, strlen(device), id);
-	(void)snprintf(unit, UNIT_NAME_SIZE, "holdfast-copy-%.12s.service", id);
+	(void)snprintf(unit, JOB_NAME_SIZE, "holdfast-copy-%.12s.service", id);
 	(void)snprintf(log, PATH_MAX, "/run/holdfast/copy-%.12s.log", id);
 }
 
 static json_t *end_copy(const char *device)
 {
-	char unit[UNIT_NAME_SIZE], log[PATH_MAX];
+	char unit[JOB_NAME_SIZE], log[PATH_MAX];
 
 	name_job(device, unit, log);
 	migrate_run_or_fail(
@@ -371,7 +352,7 @@ static json_t *begin_copy(const json_t *input)
 	const struct copy_job copy = message_decode(copy_job, input);
 	json_int_t now_s = (json_int_t)(clock_wall_us() / USEC_PER_SEC);
 	_cleanup_free_ char *text = check_alloc(json_dumps(input, JSON_ENSURE_ASCII));
-	char unit[UNIT_NAME_SIZE], log[PATH_MAX], tool[PATH_MAX];
+	char unit[JOB_NAME_SIZE], log[PATH_MAX], tool[PATH_MAX];
 
 	if (!copy.discard && copy.back)
 		migrate_check_mounted_directory(copy.directory);
@@ -398,7 +379,7 @@ static json_t *describe_copy(const json_t *input)
 {
 	const struct copy_job copy = message_decode(copy_job, input);
 	char id[FINGERPRINT_SIZE], last_line[sizeof LAST_LINE + FINGERPRINT_SIZE];
-	char unit[UNIT_NAME_SIZE], log[PATH_MAX], tail[LOG_TAIL_SIZE] = "", *line;
+	char unit[JOB_NAME_SIZE], log[PATH_MAX], tail[LOG_TAIL_SIZE] = "", *line;
 	const char *state, *error = "";
 	_cleanup_close_ int fd = -1;
 	int percent = 0;
@@ -634,7 +615,7 @@ static const char *find_other_entry(const char *top)
 /* Fails if a disk that the cluster does not manage is in use, except by an earlier copy. */
 static json_t *inspect_storage(const char *device, const char *mount_point)
 {
-	char unit[UNIT_NAME_SIZE], log[PATH_MAX], top[PATH_MAX + 2];
+	char unit[JOB_NAME_SIZE], log[PATH_MAX], top[PATH_MAX + 2];
 	struct statvfs fs = {0};
 	struct storage_state state = {0};
 
@@ -730,7 +711,7 @@ static void run_copy(const struct copy_job *copy, int source)
 {
 	char name[COPY_NAME_SIZE], partial[PATH_MAX], finished[PATH_MAX];
 
-	if (!migrate_name_copy(copy->directory, name))
+	if (!layout_name_copy(copy->directory, name))
 		errx(EXIT_FAILURE, "invalid directory");
 	(void)snprintf(finished, sizeof finished, STORAGE "/" COPIES_DIRECTORY "/%s", name);
 	(void)snprintf(partial, sizeof partial, STORAGE "/" COPIES_DIRECTORY "/%s.partial", name);

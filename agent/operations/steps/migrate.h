@@ -7,13 +7,6 @@
 #include "lib/service/layout.h"
 #include "agent/operations/steps/application.h"
 
-#define COPY_NAME_SIZE 240
-
-/*
- * Stores the name of a directory's copy in COPIES_DIRECTORY, such as "var-lib-mysql". No two
- * directories get the same name, and none has a dot. Returns false if it would be too long.
- */
-bool migrate_name_copy(const char *directory, char ret[static COPY_NAME_SIZE]);
 /* Runs a command as root, and fails the step if it fails. Takes ownership of `words`. */
 void migrate_run_or_fail(json_t *words);
 /* Returns the path of a program as a new reference, or fails the step with the package's name. */

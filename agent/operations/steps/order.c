@@ -114,7 +114,7 @@ bool unit_order_starts(struct service_unit_list *units, const char *address)
 		o.units[i].name = units->items[i].unit;
 		o.units[i].argument = units->items[i].argument;
 		o.units[i].optional = units->items[i].optional;
-		o.units[i].is_timer = unit_has_suffix(o.units[i].name, ".timer");
+		o.units[i].is_timer = unit_name_has_type(o.units[i].name, ".timer");
 	}
 	for (size_t i = 0; i < o.n; i++) {
 		json_auto_t *after = unit_get_list(o.units[i].name, UNIT_INTERFACE, "After");

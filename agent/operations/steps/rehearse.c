@@ -107,7 +107,7 @@ static bool is_loaded(const char *unit)
 
 static bool may_create_files(const char *unit)
 {
-	return !unit_has_suffix(unit, ".slice") && !unit_has_suffix(unit, ".target") &&
+	return !unit_name_has_type(unit, ".slice") && !unit_name_has_type(unit, ".target") &&
 	       is_loaded(unit) && !unit_is_running(unit);
 }
 
@@ -118,7 +118,7 @@ static struct finding *check_socket(const struct standby *s, const char *unit)
 	const char *service = json_string_value(json_array_get(services, 0));
 	char problem[300];
 
-	if (!unit_has_suffix(unit, ".socket") || !service || is_loaded(service))
+	if (!unit_name_has_type(unit, ".socket") || !service || is_loaded(service))
 		return NULL;
 	(void)snprintf(problem, sizeof problem, "its socket needs the alias %s", service);
 	return make_finding(s, problem,
@@ -148,7 +148,7 @@ static struct finding *check_requirements(struct rehearsal *r)
 			    string_array_contains(units, other))
 				continue;
 			/* A mount unit appears when the cluster mounts its file system. */
-			if (!is_loaded(other) && !unit_has_suffix(other, ".mount")) {
+			if (!is_loaded(other) && !unit_name_has_type(other, ".mount")) {
 				(void)snprintf(problem, sizeof problem, "it requires %s (%s)",
 					       other,
 					       unit_get_string(other, UNIT_INTERFACE, "LoadState"));

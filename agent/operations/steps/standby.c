@@ -314,7 +314,7 @@ static const char *get_service_of(pid_t pid, char ret[static PATH_MAX])
 	if (!cgroup_get_process_path(pid, path) || strncmp(path, "/user.slice/", 12) == 0)
 		return ret;
 	while (!*ret && (name = strsep(&rest, "/")))
-		if (unit_has_suffix(name, ".service"))
+		if (unit_name_has_type(name, ".service"))
 			(void)snprintf(ret, PATH_MAX, "%s", name);
 	return ret;
 }

@@ -280,6 +280,11 @@ static json_t *describe_timer(const struct step_call *call)
 	return json_pack("{s:I}", "stamp_us", (json_int_t)timer_read_stamp_us(call->unit));
 }
 
+static json_t *describe_version(const struct step_call *)
+{
+	return message_json(capabilities, .records_services = true);
+}
+
 static json_t *describe_lock(const struct step_call *call)
 {
 	return lock_describe(call->run_directory);
@@ -327,6 +332,7 @@ static json_t *query_address(const struct step_call *call)
 	struct address_answer answer = {};
 	struct net *net = NULL;
 	struct ifaddrs *all;
+	int r;
 
 	if (inet_pton(fip.family, query.address, &fip.address) != 1 || getifaddrs(&all) < 0)
 		return NULL;
@@ -335,9 +341,13 @@ static json_t *query_address(const struct step_call *call)
 			compare_with_interface(&fip, own, &answer);
 	freeifaddrs(all);
 	(void)snprintf(fip.interface, sizeof fip.interface, "%s", query.interface);
-	if (net_new(&net) >= 0 && net_fip_locate(net, &fip, &location) >= 0) {
-		int r = net_query_neighbour(location.interface, fip.family, &fip.address);
-
+	r = net_new(&net);
+	if (r >= 0)
+		r = net_fip_locate(net, &fip, &location);
+	if (r == -ENODEV)
+		answer.obstacle = location.text;
+	if (r >= 0) {
+		r = net_query_neighbour(location.interface, fip.family, &fip.address);
 		answer.was_asked = r >= 0;
 		answer.in_use = r > 0;
 	}
@@ -365,6 +375,7 @@ static json_t *run_step(const struct step_call *call, const json_t *parameters)
 		{"journal", read_journal},
 		{"settle", settle_unit},
 		{"describe-timer", describe_timer},
+		{"describe-version", describe_version},
 		{"describe-lock", describe_lock},
 		{"take-lock", take_lock},
 		{"query-address", query_address},

@@ -22,7 +22,7 @@
 static bool format_stamp_path(const char *unit, char ret[static PATH_MAX])
 {
 	(void)snprintf(ret, PATH_MAX, STAMP_DIRECTORY "/stamp-%.255s", unit);
-	return !strchr(unit, '/') && unit_has_suffix(unit, ".timer");
+	return !strchr(unit, '/') && unit_name_has_type(unit, ".timer");
 }
 
 uint64_t timer_read_stamp_us(const char *unit)

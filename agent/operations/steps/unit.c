@@ -51,14 +51,9 @@ json_t *unit_insert_instance(const char *unit, const char *text)
 	return json_sprintf("%.*s%s%s", (int)(mark - text), text, instance, mark + 2);
 }
 
-bool unit_has_suffix(const char *unit, const char *suffix)
-{
-	return strcmp(strrchr(unit, '.') ?: "", suffix) == 0;
-}
-
 static bool has_interface(const char *unit, const char *interface)
 {
-	return strcmp(interface, SERVICE_INTERFACE) != 0 || unit_has_suffix(unit, ".service");
+	return strcmp(interface, SERVICE_INTERFACE) != 0 || unit_name_has_type(unit, ".service");
 }
 
 const char *unit_get_string(const char *unit, const char *interface, const char *property)
@@ -226,7 +221,7 @@ json_t *unit_list_launchers(const char *unit)
 	const char *other;
 
 	each_string (other, users)
-		if (unit_has_suffix(other, ".target") || unit_is_enabled(other))
+		if (unit_name_has_type(other, ".target") || unit_is_enabled(other))
 			strings_append(launchers, other);
 	return launchers;
 }
@@ -246,7 +241,7 @@ static bool is_oneshot(const char *unit)
 /* A unit that stays active after its exit only prepares something, unless it is an init script. */
 static bool is_server(const char *unit)
 {
-	if (!unit_has_suffix(unit, ".service") || !property_is(unit, "LoadState", "loaded"))
+	if (!unit_name_has_type(unit, ".service") || !property_is(unit, "LoadState", "loaded"))
 		return false;
 	if (unit_get_bool(unit, "RemainAfterExit"))
 		return strcmp(unit_get_string(unit, SERVICE_INTERFACE, "Type"), "forking") == 0;
@@ -255,7 +250,7 @@ static bool is_server(const char *unit)
 
 static bool has_no_work_of_its_own(const char *unit)
 {
-	return unit_has_suffix(unit, ".target") ||
+	return unit_name_has_type(unit, ".target") ||
 	       (is_oneshot(unit) && !unit_has_command(unit, "ExecStart", does_work));
 }
 
@@ -266,7 +261,7 @@ static bool is_worker_of(const char *unit, const char *other)
 	json_auto_t *users =
 		get_dependencies(other, "WantedBy", "RequiredBy", "BoundBy", "TriggeredBy");
 	bool is_timer =
-		unit_has_suffix(other, ".timer") && property_is(other, "LoadState", "loaded");
+		unit_name_has_type(other, ".timer") && property_is(other, "LoadState", "loaded");
 
 	if (!is_timer && !is_server(other))
 		return false;
@@ -307,7 +302,8 @@ static void visit_unit(struct walk *r, const char *unit) /* NOLINT(misc-no-recur
 		return;
 	}
 	strings_append(r->done, unit);
-	entry.optional = unit_has_suffix(unit, ".timer") && !string_array_contains(r->named, unit);
+	entry.optional =
+		unit_name_has_type(unit, ".timer") && !string_array_contains(r->named, unit);
 	list_append(r->found.units, entry);
 }
 

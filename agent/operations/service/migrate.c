@@ -4,57 +4,81 @@
  * "Moving data to the storage"). The guards say whether a copy is complete. Until then the original
  * counts, and afterwards only the copy.
  */
-#include "cli/call.h"
-#include "cli/commands/config.h"
-#include "cli/service/service.h"
-#include "cli/text.h"
-#include "cli/commands/volume.h"
-#include "include/status.h"
+#include "agent/operations/service/service.h"
 
 #include <poll.h>
 #include <string.h>
-#include <unistd.h>
 
 #define JOB_TIMEOUT_US (120 * USEC_PER_SEC)
 #define POLL_MS	       250
-#define BAR_WIDTH      30
 #define PROGRESS_STEP  10
 
-/* Stores why the migration has failed, and evaluates to false. */
-#define fail(s, ...) ((void)snprintf((s)->failure, sizeof(s)->failure, __VA_ARGS__), false)
-
-/* Draws a bar on a terminal, and otherwise prints a line for each tenth. */
+/* Reports each tenth. *shown is negative at first. */
 static void show_progress(const struct service *s, const char *what, int percent, int *shown)
 {
-	static const char bar[BAR_WIDTH + 1] = "##############################";
-	FILE *out = cli_progress_stream(s->cli);
-
 	if (percent <= *shown || percent > 100)
 		return;
-	if (isatty(fileno(out)))
-		fprintf(out, "\r%s [%-*.*s] %3d %%%s", what, BAR_WIDTH, percent * BAR_WIDTH / 100,
-			bar, percent, percent == 100 ? "\n" : "");
-	else if (*shown < 0 || percent / PROGRESS_STEP > *shown / PROGRESS_STEP)
-		fprintf(out, "%s: %d %%\n", what, percent);
-	fflush(out);
+	if (*shown < 0 || percent / PROGRESS_STEP > *shown / PROGRESS_STEP)
+		service_report(s, "%s: %d %%", what, percent);
 	*shown = percent;
 }
 
-static bool pause_briefly(struct service *s)
+/* ---- the journal ---- */
+
+struct saved_migration service_save_migration(const struct service *s)
 {
-	(void)poll(NULL, 0, POLL_MS);
-	return !service_is_interrupted(s);
+	const struct migration *m = s->migration;
+	struct saved_migration saved = {.present = m};
+
+	if (!m)
+		return saved;
+	saved.kind = m->kind;
+	saved.device = m->device;
+	saved.mount_point = m->mount_point;
+	saved.volume = m->volume;
+	saved.volume_complete = m->volume_complete;
+	saved.source = (json_int_t)m->source;
+	saved.nodes = message_keep(json_array());
+	for (size_t i = 0; i < m->n_nodes; i++)
+		strings_append(saved.nodes, m->nodes[i]);
+	for (const struct data_directory *d = m->directories; d < m->directories + m->n_directories;
+	     d++)
+		list_append(saved.directories, (struct saved_directory){true, d->path, d->attempted,
+									d->guarded, d->complete});
+	return saved;
 }
 
-bool service_run_quietly(const struct service *s, const char *const words[])
+void service_restore_migration(struct service *s)
 {
-	FILE *err = cli_capture_open();
-	json_auto_t *result = service_run_command(s->cli, words, err ?: s->cli->err);
-	_cleanup_free_ char *messages = err ? cli_capture_finish(err) : NULL;
+	const struct saved_migration *saved = &s->saved_migration;
+	struct migration *m = saved->present ? operation_require(calloc(1, sizeof *m)) : NULL;
+	const char *node;
 
-	if (!result && messages)
-		fputs(messages, s->cli->err);
-	return result;
+	s->migration = m;
+	if (!m)
+		return;
+	m->kind = (enum storage_kind)saved->kind;
+	m->device = saved->device;
+	m->mount_point = *saved->mount_point ? saved->mount_point : NULL;
+	(void)snprintf(m->volume, sizeof m->volume, "%s", saved->volume);
+	m->volume_exists = true;
+	m->volume_complete = saved->volume_complete;
+	m->source = (size_t)saved->source % NODES_MAX;
+	each_string (node, saved->nodes)
+		if (m->n_nodes < NODES_MAX)
+			m->nodes[m->n_nodes++] = node;
+	each_item (d, saved->directories)
+		if (m->n_directories < DIRECTORIES_MAX)
+			m->directories[m->n_directories++] =
+				(struct data_directory){.path = d->path,
+							.attempted = d->attempted,
+							.guarded = d->guarded,
+							.complete = d->complete};
+	each_item (replica, s->request.replicas)
+		if (strcmp(replica->volume, m->volume) != 0)
+			list_append(m->direct_volumes,
+				    (struct service_volume){.name = replica->volume,
+							    .notes.directory = replica->directory});
 }
 
 /* ---- volumes ---- */
@@ -67,39 +91,65 @@ static json_t *make_notes(const struct service *s, bool complete)
 	return json_string(text);
 }
 
+/* `what` names the job in reports of its progress. NULL reports none, and cannot be interrupted. */
+static bool run_volume_job(struct service *s, const char *method, json_t *parameters,
+			   const char *what)
+{
+	const json_t *begun = service_call(s, NULL, method, parameters, JOB_TIMEOUT_US);
+	int shown = what ? -1 : 100;
+
+	while (begun && !(what && service_is_interrupted(s))) {
+		const json_t *state = json_object_get(
+			service_call(s, NULL, "JobGet",
+				     json_pack("{s:I, s:I}", "job", field_get_int(begun, "job"),
+					       "wait_us", (json_int_t)USEC_PER_SEC),
+				     JOB_TIMEOUT_US),
+			"job");
+		bool done = field_equals(state, "state", "succeeded");
+
+		if (!done && !field_equals(state, "state", "running")) {
+			if (state)
+				service_warn(s, "%s", field_get_string(state, "message"));
+			break;
+		}
+		show_progress(s, what, done ? 100 : (int)field_get_int(state, "percent"), &shown);
+		if (done)
+			return true;
+	}
+	return false;
+}
+
 static bool create_volume(struct service *s)
 {
 	const struct migration *m = s->migration;
-	const char *name = m->volume;
-	struct cli cli = cli_copy_nonfatal(s->cli);
-	char what[SERVICE_LINE_SIZE];
-	json_int_t job;
-	int shown = -1;
+	json_t *parameters =
+		json_pack("{s:s, s:I, s:b, s:[s, s], s:o}", "name", m->volume, "bytes",
+			  m->volume_bytes >> 22 << 22, "thin", m->snapshots, "nodes",
+			  m->nodes[m->source], m->nodes[!m->source], "notes", make_notes(s, false));
 
-	cli.json = false;
-	job = field_get_int(
-		call_agent(&cli, "VolumeCreate",
-			   json_pack("{s:s, s:I, s:b, s:[s, s], s:o}", "name", name, "bytes",
-				     m->volume_bytes >> 22 << 22, "thin", m->snapshots, "nodes",
-				     m->nodes[m->source], m->nodes[!m->source], "notes",
-				     make_notes(s, false)),
-			   JOB_TIMEOUT_US),
-		"job");
-	(void)snprintf(what, sizeof what, "Creating volume %s", name);
-	while (!cli.failure) {
-		_cleanup_json_ json_t *reply =
-			call_agent(&cli, "JobGet", json_pack("{s:I}", "job", job), CALL_TIMEOUT_US);
-		const json_t *state = json_object_get(reply, "job");
-		bool done = field_equals(state, "state", "succeeded");
+	return run_volume_job(s, "VolumeCreate", parameters,
+			      message_format("Creating volume %s", m->volume)) ||
+	       (!s->interrupted && service_fail(s, "cannot create volume %s", m->volume));
+}
 
-		if (!done && !field_equals(state, "state", "running"))
-			return fail(s, "cannot create volume %s: %s", name,
-				    field_get_string(state, "message"));
-		show_progress(s, what, done ? 100 : (int)field_get_int(state, "percent"), &shown);
-		if (done || !pause_briefly(s))
-			return done;
-	}
-	return fail(s, "cannot create volume %s", name);
+/* The section stays even if the addition is undone, as does the volume group. */
+static bool configure_storage(struct service *s)
+{
+	const struct config_place place = {.section = CONFIG_STORAGE};
+	const struct migration *m = s->migration;
+	const char *active;
+	char *text;
+
+	if (*s->draft.volume_group && (*s->draft.thin_pool || !m->thin_pool))
+		return true;
+	active = cluster_get_text(s->op);
+	text = active ? operation_require(strdup(active)) : NULL;
+	if (text &&
+	    config_editor_set(&text, place, "volume_group", json_string(m->volume_group)) >= 0 &&
+	    config_editor_set(&text, place, "thin_pool", json_string(m->thin_pool)) >= 0 &&
+	    commit_apply(s->op, (struct commit){.text = text, .base = active}))
+		return true;
+	return service_fail(s, "cannot configure the storage: %s", operation_get_cause(s->op));
 }
 
 static bool prepare_volume(struct service *s)
@@ -111,46 +161,37 @@ static bool prepare_volume(struct service *s)
 		    !service_run_step(s, m->nodes[i], s->unit, "use-empty-disk",
 				      message_json(storage_request, .device = m->empty_disk,
 						   .volume_group = m->volume_group)))
-			return fail(s, "cannot create volume group %s", m->volume_group);
+			return service_fail(s, "cannot create volume group %s", m->volume_group);
 	for (size_t i = 0; i < 2; i++)
 		if (m->lacks_pool[i] &&
 		    !service_run_step(s, m->nodes[i], s->unit, "create-pool",
 				      message_json(storage_request, .volume_group = m->volume_group,
 						   .thin_pool = m->thin_pool,
 						   .bytes = m->pool_bytes)))
-			return fail(s, "cannot create thin pool %s", m->thin_pool);
-	if (m->thin_pool)
-		volume_configure_storage(s->cli,
-					 message_format("%s/%s", m->volume_group, m->thin_pool));
-	else
-		volume_configure_storage(s->cli, m->volume_group);
-	return m->volume_exists || create_volume(s);
+			return service_fail(s, "cannot create thin pool %s", m->thin_pool);
+	return m->volume_exists || (configure_storage(s) && create_volume(s));
 }
 
 static bool start_volume_on_source(struct service *s)
 {
 	const struct migration *m = s->migration;
 	const char *node = m->nodes[m->source];
+	struct operation attempt = service_begin_attempt(s);
+	bool runs = cluster_command_group(&attempt, "GroupStart", m->volume, NULL) &&
+		    cluster_command_group(&attempt, "GroupMove", m->volume, node);
 
-	if (!service_run_quietly(s,
-				 (const char *[]){"group", "start", m->volume, "--wait", NULL}) ||
-	    !service_run_quietly(
-		    s, (const char *[]){"group", "move", m->volume, node, "--wait", NULL}))
-		return fail(s, "cannot use volume %s on %s", m->volume, node);
-	return true;
+	return service_note_failure(s, &attempt, runs) ||
+	       service_fail(s, "cannot use volume %s on %s", m->volume, node);
 }
 
 static bool mark_volume_complete(struct service *s)
 {
-	struct cli cli = cli_copy_nonfatal(s->cli);
+	const char *volume = s->migration->volume;
 
-	cli.json = false;
-	(void)call_agent(&cli, "VolumeModify",
-			 json_pack("{s:s, s:o}", "volume", s->migration->volume, "notes",
-				   make_notes(s, true)),
-			 JOB_TIMEOUT_US);
-	return !cli.failure ||
-	       fail(s, "cannot record that volume %s is complete", s->migration->volume);
+	return service_call(s, NULL, "VolumeModify",
+			    json_pack("{s:s, s:o}", "volume", volume, "notes", make_notes(s, true)),
+			    JOB_TIMEOUT_US) ||
+	       service_fail(s, "cannot record that volume %s is complete", volume);
 }
 
 /* ---- the copy ---- */
@@ -201,11 +242,10 @@ bool service_run_copy(struct service *s, const char *node, const struct copy_job
 		      json_int_t *ret_since)
 {
 	struct copy_progress state = run_copy_step(s, node, "begin-copy", job);
-	char what[SERVICE_LINE_SIZE];
+	const char *what = message_format(
+		"%s %s", job->since ? "Copying the last changes of" : "Copying", job->directory);
 	int shown = job->discard ? 100 : -1;
 
-	(void)snprintf(what, sizeof what, "%s %s",
-		       job->since ? "Copying the last changes of" : "Copying", job->directory);
 	*ret_since = state.since;
 	while (state.present && !state.done) {
 		(void)poll(NULL, 0, POLL_MS);
@@ -238,8 +278,9 @@ static bool copy_directories(struct service *s, enum job pass)
 		if (m->kind == STORAGE_NEW_VOLUME && !start_volume_on_source(s))
 			return false;
 		d->attempted = true;
+		service_save(s);
 		if (!run_job(s, d, pass))
-			return !s->interrupted && fail(s, "cannot copy %s", d->path);
+			return !s->interrupted && service_fail(s, "cannot copy %s", d->path);
 	}
 	return true;
 }
@@ -253,13 +294,13 @@ static bool end_earlier_copies(struct service *s)
 		const json_t *disk;
 
 		if (!end_copy(s, m->nodes[i], m->device))
-			return fail(s, "%s has not answered", m->nodes[i]);
+			return service_fail(s, "%s has not answered", m->nodes[i]);
 		if (m->kind != STORAGE_NEW_DISK)
 			continue;
 		disk = service_run_step(s, m->nodes[i], s->unit, "inspect-storage",
 					message_json(storage_request, .device = m->device));
 		if (!message_decode(storage_state, disk).usable)
-			return fail(s, "%s may be in use on %s", m->device, m->nodes[i]);
+			return service_fail(s, "%s may be in use on %s", m->device, m->nodes[i]);
 	}
 	return true;
 }
@@ -275,7 +316,7 @@ static bool add_guard(struct service *s, const char *node, const char *unit,
 				    .complete = d->complete};
 
 	if (!service_run_step(s, node, unit, "add-guard", message_encode(guard, &guard)))
-		return fail(s, "cannot keep the service from starting without its storage");
+		return service_fail(s, "cannot keep the service from starting without its storage");
 	return true;
 }
 
@@ -287,7 +328,8 @@ static bool add_guards(struct service *s)
 	for (struct data_directory *d = m->directories; d < m->directories + m->n_directories;
 	     d++) {
 		d->guarded = true;
-		each_string (node, s->plan.nodes)
+		service_save(s);
+		each_string (node, s->draft.nodes)
 			each_item (entry, s->resolved.units)
 				if (!add_guard(s, node, entry->unit, d))
 					return false;
@@ -295,37 +337,37 @@ static bool add_guards(struct service *s)
 	return true;
 }
 
-/* Plans the configuration with the storage, from the text that is now in force. */
-static bool plan_with_storage(struct service *s)
+/* The nodes can check the resources of a volume only when it exists. */
+static bool check_draft_with_storage(struct service *s)
 {
-	const struct plan checked = s->plan;
+	const struct draft checked = s->draft;
+	bool is_valid;
 
-	s->old_text = config_fetch_text(s->cli);
 	s->request.volumes_exist = true;
-	service_make_plan(s, "add-service");
-	/* The checks of the nodes and of the address hold only for that group. */
-	if (strcmp(s->plan.group, checked.group) != 0 ||
-	    s->plan.is_protected != checked.is_protected) {
-		s->plan = checked;
-		return fail(s, "the group of the service has changed meanwhile");
-	}
-	return service_apply_text(s->cli, s->plan.text, "--dry-run", PRINT_ON_FAILURE) ||
-	       fail(s, "the nodes did not accept the new configuration");
+	is_valid = service_try_draft(s, draft_addition, cluster_get_text(s->op)) &&
+		   (commit_check(s->op, (struct commit){.text = s->draft.text}) ||
+		    service_fail(s, "the nodes did not accept the new configuration"));
+	if (is_valid && (strcmp(s->draft.group, checked.group) != 0 ||
+			 s->draft.is_protected != checked.is_protected))
+		is_valid = service_fail(s, "the group of the service has changed meanwhile");
+	s->draft = checked;
+	service_save(s);
+	return is_valid;
 }
 
 bool service_copy_while_running(struct service *s)
 {
 	if (*s->migration->volume && !prepare_volume(s))
 		return false;
-	return plan_with_storage(s) && end_earlier_copies(s) && copy_directories(s, FIRST_PASS);
+	return check_draft_with_storage(s) && end_earlier_copies(s) &&
+	       copy_directories(s, FIRST_PASS);
 }
 
 bool service_stop_units(struct service *s)
 {
-	each_item (entry, s->plan.resources)
-		if (!service_run_quietly(s, (const char *[]){"resource", "stop", entry->resource,
-							     "--wait", NULL}))
-			return fail(s, "cannot stop %s", entry->unit);
+	each_item (entry, s->draft.resources)
+		if (!service_command(s, "ResourceStop", "resource", entry->resource))
+			return service_fail(s, "cannot stop %s", entry->unit);
 	return true;
 }
 
@@ -340,7 +382,8 @@ static bool is_stopped_everywhere(struct service *s)
 			const struct unit_state state = service_inspect_unit(s, m->nodes[i], unit);
 
 			if (!state.present || state.running)
-				return fail(s, "%s has not stopped on %s", unit, m->nodes[i]);
+				return service_fail(s, "%s has not stopped on %s", unit,
+						    m->nodes[i]);
 		}
 	return true;
 }
@@ -352,7 +395,7 @@ static bool set_original_aside(struct service *s, const char *directory)
 	for (size_t i = 0; i < m->n_nodes; i++)
 		if (!service_run_step(s, m->nodes[i], s->unit, "set-aside",
 				      message_json(storage_request, .directory = directory)))
-			return fail(s, "cannot rename %s on %s", directory, m->nodes[i]);
+			return service_fail(s, "cannot rename %s on %s", directory, m->nodes[i]);
 	return true;
 }
 
@@ -369,23 +412,24 @@ static bool set_originals_aside(struct service *s)
 	return true;
 }
 
+bool service_copy_last_changes(struct service *s)
+{
+	return add_guards(s) && is_stopped_everywhere(s) && copy_directories(s, LAST_PASS);
+}
+
 bool service_switch_to_storage(struct service *s)
 {
 	struct migration *m = s->migration;
 
-	if (!add_guards(s))
-		return false;
-	if (!is_stopped_everywhere(s) || !copy_directories(s, LAST_PASS) ||
-	    service_is_interrupted(s))
-		return false;
 	/* A guard may change even if the reply is lost. */
 	for (size_t i = 0; i < m->n_directories; i++)
 		m->directories[i].complete = true;
+	service_save(s);
 	if (!add_guards(s))
 		return false;
 	if (*m->volume && !m->volume_complete && !mark_volume_complete(s))
 		return false;
-	return set_originals_aside(s) && plan_with_storage(s);
+	return set_originals_aside(s);
 }
 
 /* ---- undoing ---- */
@@ -395,6 +439,14 @@ bool service_has_moved_data(const struct service *s)
 	const struct migration *m = s->migration;
 
 	return m && (has_complete_directory(m) || m->direct_volumes.n);
+}
+
+bool service_has_complete_data(const struct service *s)
+{
+	for (size_t i = 0; i < s->migration->n_directories; i++)
+		if (!s->migration->directories[i].complete)
+			return false;
+	return true;
 }
 
 static bool undo_copy(const struct service *s, const char *node)
@@ -417,14 +469,13 @@ void service_abandon_copies(struct service *s)
 
 	s->migration->abandoned = true;
 	/* A node that answers gets its service back, whatever the others do. */
-	each_string (node, s->plan.nodes)
+	each_string (node, s->draft.nodes)
 		s->migration->abandoned &= undo_copy(s, node);
 }
 
 static bool volume_may_exist(const struct service *s)
 {
-	struct cli quiet = cli_copy_quiet(s->cli);
-	const json_t *list = call_agent(&quiet, "VolumeList", json_object(), CALL_TIMEOUT_US);
+	const json_t *list = service_fetch_volumes(s);
 	const json_t *volume = field_find_by_name(list, "volumes", s->migration->volume);
 	const struct volume_notes notes = service_parse_notes(field_get_string(volume, "notes"));
 
@@ -437,12 +488,14 @@ static bool volume_may_exist(const struct service *s)
 static void delete_volume(struct service *s)
 {
 	const char *name = s->migration->volume;
-	const char *words[] = {"volume", "delete", name, "--purge", "--yes", "--wait", NULL};
 
-	if (!volume_may_exist(s) || (s->migration->abandoned && service_run_quietly(s, words)))
+	if (!volume_may_exist(s) ||
+	    (s->migration->abandoned &&
+	     run_volume_job(s, "VolumeDelete",
+			    json_pack("{s:s, s:b}", "volume", name, "purge", true), NULL)))
 		return;
-	text_printf(s->cli->err, "Volume %s is left. To remove it: holdfast service remove %s\n",
-		    name, s->unit);
+	service_warn(s, "Volume %s is left. To remove it: holdfast service remove %s", name,
+		     s->unit);
 	s->problems++;
 }
 
@@ -458,10 +511,10 @@ void service_delete_copies(struct service *s)
 	     d++) {
 		if (!d->attempted || run_job(s, d, DISCARD))
 			continue;
-		text_printf(s->cli->err,
-			    "An unused copy of %s is left in the directory " COPIES_DIRECTORY
-			    " on %s.\n",
-			    d->path, m->device);
+		service_warn(s,
+			     "An unused copy of %s is left in the directory " COPIES_DIRECTORY
+			     " on %s.",
+			     d->path, m->device);
 		s->problems++;
 	}
 	s->problems += !m->abandoned;

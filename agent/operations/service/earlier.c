@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Finds the copies of a service's data that earlier commands have made or begun. */
-#include "cli/call.h"
-#include "cli/service/service.h"
-#include "cli/text.h"
-#include "include/status.h"
+#include "agent/operations/service/service.h"
 
 static void merge_guard(struct guard_list *guards, const struct guard *guard)
 {
@@ -42,15 +39,15 @@ static struct guards read_guards(const struct service *s, const char *unit, cons
 
 struct guards service_read_pending_guards(const struct service *s)
 {
-	const struct guards all = read_guards(s, s->unit, s->plan.nodes);
+	const struct guards all = read_guards(s, s->unit, s->draft.nodes);
 	struct guards pending = {.silent_node = all.silent_node};
 
 	each_item (guard, all.own)
-		if (!string_array_contains(s->plan.mount_points, guard->directory))
+		if (!string_array_contains(s->draft.mount_points, guard->directory))
 			list_append(pending.own, *guard);
 	each_item (guard, all.foreign)
-		if (!string_array_contains(s->plan.mount_points, guard->directory) &&
-		    !string_array_contains(s->plan.foreign_mount_points, guard->directory))
+		if (!string_array_contains(s->draft.mount_points, guard->directory) &&
+		    !string_array_contains(s->draft.foreign_mount_points, guard->directory))
 			list_append(pending.foreign, *guard);
 	return pending;
 }
@@ -83,7 +80,7 @@ void service_refuse_unused_volumes(const struct service *s)
 {
 	struct service_volume_list volumes = {0};
 
-	if (json_array_size(field_get_array(call_get_status(s->cli), "volumes")))
+	if (json_array_size(field_get_array(s->op->status, "volumes")))
 		volumes = service_list_volumes(s, s->unit);
 	each_item (volume, volumes) {
 		if (volume->in_use)
@@ -117,7 +114,7 @@ void service_refuse_outdated_originals(const struct service *s)
 
 	strings_add_all(paths, s->data);
 	strings_add_all(paths, s->request.local_directories);
-	if (s->plan.is_protected || !json_array_size(paths))
+	if (s->draft.is_protected || !json_array_size(paths))
 		return;
 	guards = service_read_pending_guards(s);
 	each_item (guard, guards.foreign)
@@ -130,7 +127,7 @@ void service_refuse_outdated_originals(const struct service *s)
 
 static json_t *list_hosts(const struct service *s)
 {
-	const json_t *status = call_get_status(s->cli), *node;
+	const json_t *status = s->op->status, *node;
 	json_t *nodes = json_array();
 
 	field_each (node, status, "nodes")
@@ -139,24 +136,26 @@ static json_t *list_hosts(const struct service *s)
 	return nodes;
 }
 
-static _Noreturn void refuse_undo(const struct service *s)
+static bool refuse_undo(const struct service *s)
 {
-	cli_fail_exit(s->cli, CLI_FAILED, "NotChanged",
-		      "the data of %s have moved, and the originals may be outdated. To use the "
-		      "copies, repeat 'holdfast service add' with the same options",
-		      s->unit);
+	return operation_fail(
+		s->op, OPERATION_FAILED, "NotChanged",
+		"the data of %s have moved, and the originals may be outdated. To use the "
+		"copies, repeat 'holdfast service add' with the same options",
+		s->unit);
 }
 
-static void find_unfinished_volume(const struct service *s, struct migration *m)
+static bool find_unfinished_volume(const struct service *s, struct migration *m)
 {
 	each_item (volume, s->volumes) {
 		if (volume->in_use)
 			continue;
 		if (volume->notes.complete)
-			refuse_undo(s);
+			return refuse_undo(s);
 		m->kind = STORAGE_NEW_VOLUME;
 		service_use_volume(m, volume->name);
 	}
+	return true;
 }
 
 /* Mounting a disk is safe only if no node uses it. Otherwise the copy must stay there. */
@@ -173,18 +172,16 @@ static bool is_disk_unused(const struct service *s, const json_t *nodes, const c
 
 bool service_find_unfinished_copy(struct service *s)
 {
-	struct migration *m = calloc(1, sizeof *m);
+	struct migration *m = operation_require(calloc(1, sizeof *m));
 	json_t *nodes = list_hosts(s);
 	const struct guards guards = read_guards(s, s->unit, nodes);
 	bool can_delete;
 
-	if (!m)
-		service_refuse(s, "out of memory");
-	s->migration = m;
-	find_unfinished_volume(s, m);
+	if (!find_unfinished_volume(s, m))
+		return false;
 	each_item (g, guards.own) {
 		if (g->complete && *m->volume && strcmp(g->device, m->device) == 0)
-			refuse_undo(s);
+			return refuse_undo(s);
 		if (g->complete || m->n_directories == DIRECTORIES_MAX ||
 		    (m->device && strcmp(g->device, m->device) != 0))
 			continue;
@@ -197,13 +194,15 @@ bool service_find_unfinished_copy(struct service *s)
 	if (!m->device)
 		return false;
 	if (guards.silent_node)
-		service_refuse(s, "%s has not answered, and may know that the copy is complete",
-			       guards.silent_node);
+		return operation_fail(s->op, OPERATION_FAILED, "CheckFailed",
+				      "%s has not answered, and may know that the copy is complete",
+				      guards.silent_node);
 	can_delete = m->mount_point ||
 		     (!service_is_volume(m->device) && is_disk_unused(s, nodes, m->device));
 	for (size_t i = 0; i < m->n_directories; i++)
 		m->directories[i].attempted = can_delete;
-	s->plan.nodes = nodes;
+	s->migration = m;
+	s->draft.nodes = nodes;
 	return true;
 }
 
@@ -214,13 +213,14 @@ void service_print_kept_data(const struct service *s, const char *unit)
 
 	each_item (volume, s->volumes)
 		if (*volume->notes.directory)
-			text_printf(s->cli->out, "The data of %s stay on volume %s.\n",
-				    volume->notes.directory, volume->name);
+			operation_say(s->op, OPERATION_PLAN, "The data of %s stay on volume %s.",
+				      volume->notes.directory, volume->name);
 	each_item (guard, guards.own)
-		text_printf(s->cli->out, "The data of %s stay on %s, below " COPIES_DIRECTORY ".\n",
-			    guard->directory, guard->device);
+		operation_say(s->op, OPERATION_PLAN,
+			      "The data of %s stay on %s, below " COPIES_DIRECTORY ".",
+			      guard->directory, guard->device);
 	if (guards.own.n || s->volumes.n)
-		text_printf(s->cli->out,
-			    "It starts only while they are mounted there. See: systemctl cat %s\n",
-			    unit);
+		operation_say(s->op, OPERATION_PLAN,
+			      "It starts only while they are mounted there. See: systemctl cat %s",
+			      unit);
 }

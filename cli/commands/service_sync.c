@@ -6,15 +6,20 @@
  */
 #include "cli/call.h"
 #include "cli/commands/change.h"
-#include "cli/service/service.h"
 #include "cli/text.h"
 #include "include/status.h"
+#include "include/cluster.h"
+#include "lib/service/risks.h"
 #include "lib/util/delegation.h"
+#include "lib/util/time.h"
 
 #include <string.h>
 
+/* A standby may wait for two rehearsals, or fetch a few hundred files one by one. */
+#define STEP_TIMEOUT_US (600 * USEC_PER_SEC)
+
 struct survey {
-	struct service service;
+	struct cli *cli;
 	const json_t *group;
 	const char *source; /* the node with which the others are compared */
 	json_t *units;	    /* the names of the service's units */
@@ -23,25 +28,53 @@ struct survey {
 	unsigned int unchecked; /* how many of those are missing */
 };
 
-/* `name` is that of a unit, or the name under which `service add` has added it. */
-static bool is_named(const json_t *resource, const char *name)
+/* Takes ownership of `input`, which may be NULL. Returns NULL after printing the error. */
+static const json_t *run_step(const struct cli *cli, const char *node, const char *unit,
+			      const char *step, json_t *input)
+{
+	struct cli target = cli_copy_nonfatal(cli);
+	const json_t *output;
+
+	target.json = false; /* Standard output is reserved for the final result. */
+	target.host = node;
+	output = json_object_get(call_agent(&target, "UnitStep",
+					    json_pack("{s:s, s:s, s:o}", "unit", unit, "step", step,
+						      "input", input ?: json_object()),
+					    STEP_TIMEOUT_US),
+				 "output");
+	if (!json_object_get(output, "failure"))
+		return output;
+	text_printf(cli->err, "%s: %s\n", node, field_get_string(output, "failure"));
+	return NULL;
+}
+
+static const json_t *try_step(const struct cli *cli, const char *node, const char *unit,
+			      const char *step, json_t *input)
+{
+	const struct cli quiet = cli_copy_quiet(cli);
+
+	return run_step(&quiet, node, unit, step, input);
+}
+
+/* `name` is that of a unit, or of the service whose main resource this is. */
+static bool is_named(const json_t *status, const json_t *resource, const char *name)
 {
 	const char *unit = field_get_string(resource, "provides");
-	const char *own = field_get_string(resource, "name");
 	size_t n = strlen(name);
 
 	return (strncmp(unit, name, n) == 0 && (!unit[n] || strcmp(unit + n, ".service") == 0)) ||
-	       (strncmp(own, name, n) == 0 && strcmp(own + n, "-service") == 0);
+	       field_equals(field_find_by_name(status, "services", name), "resource",
+			    field_get_string(resource, "name"));
 }
 
 static void find_units(struct survey *v, const char *name)
 {
-	struct cli *cli = v->service.cli;
+	struct cli *cli = v->cli;
 	const json_t *status, *resource;
 	bool is_group;
 
 	call_redirect_to_member(cli, cli->err);
-	status = call_get_status(cli);
+	status = call_get_status_with_services(cli, CALL_TIMEOUT_US);
 	v->group = field_find_by_name(status, "groups", name);
 	is_group = v->group;
 	field_each (resource, status, "resources") {
@@ -50,7 +83,7 @@ static void find_units(struct survey *v, const char *name)
 		if (!field_equals(resource, "type", "systemd") ||
 		    strcmp(strrchr(unit, '.') ?: "", ".service") != 0 ||
 		    !(is_group ? field_equals(resource, "group", name)
-			       : !v->group && is_named(resource, name)))
+			       : !v->group && is_named(status, resource, name)))
 			continue;
 		v->group =
 			field_find_by_name(status, "groups", field_get_string(resource, "group"));
@@ -76,12 +109,12 @@ static void ask_standby(struct survey *v, const char *node, const char *unit, js
 		json_t *report;
 
 		(void)json_object_set_new(input, "offset", json_integer(offset));
-		report = json_deep_copy(service_run_step(&v->service, node, unit, "check-standby",
-							 json_incref(input)));
+		report = json_deep_copy(
+			run_step(v->cli, node, unit, "check-standby", json_incref(input)));
 		offset = field_get_int(report, "next");
 		if (!field_get_bool(report, "compared")) {
-			text_printf(v->service.cli->err, "%s: cannot compare %s with %s.\n", node,
-				    unit, v->source);
+			text_printf(v->cli->err, "%s: cannot compare %s with %s.\n", node, unit,
+				    v->source);
 			v->unchecked++;
 		}
 		if (json_object_update_new(report, json_pack("{s:s, s:s, s:[]}", "node", node,
@@ -99,7 +132,7 @@ static bool is_source_the_owner(const struct survey *v)
 static struct survey survey_standbys(struct cli *cli, const char *name, const char *source,
 				     json_t *input)
 {
-	struct survey v = {.service.cli = cli, .units = json_array(), .reports = json_array()};
+	struct survey v = {.cli = cli, .units = json_array(), .reports = json_array()};
 	const json_t *node;
 
 	find_units(&v, name);
@@ -167,9 +200,9 @@ static void accept_findings(struct survey *v, const json_t *report)
 
 	field_each (node, v->group, "nodes")
 		if (json_array_size(field_get_array(report, "ids")) &&
-		    !service_run_step(&v->service, json_string_value(node),
-				      field_get_string(report, "unit"), "accept-findings",
-				      json_pack("{s:O}", "ids", json_object_get(report, "ids"))))
+		    !run_step(v->cli, json_string_value(node), field_get_string(report, "unit"),
+			      "accept-findings",
+			      json_pack("{s:O}", "ids", json_object_get(report, "ids"))))
 			v->unchecked++;
 }
 
@@ -200,6 +233,28 @@ static bool has_failed_rehearsal(const struct survey *v, const char *node)
 				return true;
 	}
 	return false;
+}
+
+static void print_unsafe_settings(const struct survey *v, const char *unit, FILE *out)
+{
+	const char *owner = field_get_string(v->group, "current"), *node, *line;
+	const json_t *nodes = field_get_array(v->group, "nodes");
+	struct durability_report reports[NODES_MAX] = {0};
+	json_auto_t *lines = json_array();
+
+	each_string (node, nodes) {
+		json_t *input =
+			message_json(durability_request,
+				     .data = strcmp(node, owner) == 0 ? "here" : "elsewhere");
+
+		reports[node_i] = message_decode(
+			durability_report, try_step(v->cli, node, unit, "test-durability", input));
+	}
+	(void)risks_describe(unit, nodes, reports, lines);
+	each_string (line, lines)
+		text_printf(out, "%s\n", line);
+	/* A standby with other settings may not understand the owner's files. */
+	text_printf(out, "Run the commands above as root, first on %s.\n", owner);
 }
 
 enum cli_exit cli_service_check(struct cli *cli, const struct cli_args *args)
@@ -238,7 +293,7 @@ enum cli_exit cli_service_check(struct cli *cli, const struct cli_args *args)
 	}
 	each_string (unit, v.units)
 		if (json_object_get(unsafe_units, unit))
-			service_print_unsafe_settings(cli, v.group, unit, out);
+			print_unsafe_settings(&v, unit, out);
 	fflush(out);
 	if (open && cli_has_option(args, "accept")) {
 		confirm_unless_yes(cli, args, "Accept these findings");
@@ -327,9 +382,8 @@ static enum verdict rehearse_on(const struct survey *v, const char *node, const 
 	const char *unit;
 
 	each_string (unit, v->units) {
-		const struct rehearsal_report found =
-			message_decode(rehearsal_report,
-				       service_try_step(&v->service, node, unit, "rehearse", NULL));
+		const struct rehearsal_report found = message_decode(
+			rehearsal_report, try_step(v->cli, node, unit, "rehearse", NULL));
 
 		*ret_obstacle = found.obstacle;
 		if (*found.obstacle)
@@ -376,7 +430,7 @@ static json_t *compare_rehearsals(const struct survey *v, const char *name, cons
 		if (source == FILES_FAIL && target != FILES_FAIL &&
 		    (!named || target != FILES_PASS))
 			cli_fail_exit(
-				v->service.cli, CLI_FAILED, "FailsTest",
+				v->cli, CLI_FAILED, "FailsTest",
 				"nothing was changed, because the service would not start with "
 				"the files of %s (%s). Correct them there, or replace them: "
 				"holdfast service sync %s --from %s",
@@ -402,7 +456,7 @@ static void refuse_to_undo_edits(const struct survey *v, const char *name, const
 	if (!worst)
 		return;
 	cli_fail_exit(
-		v->service.cli, CLI_FAILED, "NewerCopy",
+		v->cli, CLI_FAILED, "NewerCopy",
 		"nothing was changed, because %s %s newer on %s than on %s. To keep the files "
 		"of %s: holdfast service sync %s --from %s. To discard them, add "
 		"--replace-newer",
@@ -424,9 +478,8 @@ static json_t *copy_files(struct survey *v, FILE *out)
 
 		if (!json_array_size(ids))
 			continue;
-		result = service_run_step(&v->service, node, field_get_string(report, "unit"),
-					  "sync-standby",
-					  json_pack("{s:O, s:s*}", "ids", ids, "source", source));
+		result = run_step(v->cli, node, field_get_string(report, "unit"), "sync-standby",
+				  json_pack("{s:O, s:s*}", "ids", ids, "source", source));
 		v->unchecked += !result;
 		if (!result)
 			continue;

@@ -3,11 +3,7 @@
  * `holdfast service add`: chooses the directories to move, the node whose data count, and the file
  * system that receives them. Nothing is changed here; migrate.c carries the plan out.
  */
-#include "cli/call.h"
-#include "cli/commands/change.h"
-#include "cli/service/service.h"
-#include "cli/text.h"
-#include "include/status.h"
+#include "agent/operations/service/service.h"
 #include "lib/util/parse.h"
 
 #include <sys/param.h>
@@ -16,41 +12,39 @@
 	"--disk DEVICE for a shared disk with a file system, or --replicate for a volume that " \
 	"DRBD replicates"
 
-void service_read_storage_options(struct service *s, const struct cli_args *args)
+void service_read_storage_options(struct service *s)
 {
-	bool replicate = cli_has_option(args, "replicate"), disk = cli_has_option(args, "disk");
-	bool moves = replicate || cli_has_option(args, "data") || (disk && !s->mount_point);
-	const char *size = cli_option_value(args, "size");
+	bool replicate = operation_has_option(s->op, "replicate"),
+	     disk = operation_has_option(s->op, "disk");
+	bool moves = replicate || operation_has_option(s->op, "data") || (disk && !s->mount_point);
+	const char *size = operation_get_option(s->op, "size");
 	uint64_t bytes = 0;
 
 	if (replicate && disk)
-		cli_usage_error(s->cli, "--replicate and --disk exclude each other");
-	if (moves && cli_has_option(args, "clone"))
-		cli_usage_error(s->cli, "--clone excludes --data and --replicate");
-	if (!replicate &&
-	    (size || cli_has_option(args, "volume-group") || cli_has_option(args, "empty-disk")))
-		cli_usage_error(s->cli, "--size, --volume-group and --empty-disk need --replicate");
-	if (!replicate && cli_has_option(args, "snapshots"))
-		cli_usage_error(s->cli, "--snapshots needs --replicate");
-	if (!moves && cli_has_option(args, "from"))
-		cli_usage_error(
-			s->cli,
-			"--from needs --data, --replicate, or --disk without --mount-point");
+		service_refuse_usage(s, "--replicate and --disk exclude each other");
+	if (moves && operation_has_option(s->op, "clone"))
+		service_refuse_usage(s, "--clone excludes --data and --replicate");
+	if (!replicate && (size || operation_has_option(s->op, "volume-group") ||
+			   operation_has_option(s->op, "empty-disk")))
+		service_refuse_usage(s, "--size, --volume-group and --empty-disk need --replicate");
+	if (!replicate && operation_has_option(s->op, "snapshots"))
+		service_refuse_usage(s, "--snapshots needs --replicate");
+	if (!moves && operation_has_option(s->op, "from"))
+		service_refuse_usage(
+			s, "--from needs --data, --replicate, or --disk without --mount-point");
 	if (size && (parse_size(size, &bytes) < 0 || !bytes || bytes > INT64_MAX / 16))
-		cli_usage_error(s->cli, "--size needs a number and a unit, such as 100G");
+		service_refuse_usage(s, "--size needs a number and a unit, such as 100G");
 	if (!moves)
 		return;
-	s->migration = calloc(1, sizeof *s->migration);
-	if (!s->migration)
-		service_refuse(s, "out of memory");
+	s->migration = operation_require(calloc(1, sizeof *s->migration));
 	if (replicate)
 		s->migration->kind = STORAGE_NEW_VOLUME;
 	else if (disk)
 		s->migration->kind = STORAGE_NEW_DISK;
 	s->migration->volume_bytes = (json_int_t)bytes;
-	s->migration->volume_group = cli_option_value(args, "volume-group");
-	s->migration->snapshots = cli_has_option(args, "snapshots");
-	s->migration->empty_disk = cli_option_value(args, "empty-disk");
+	s->migration->volume_group = operation_get_option(s->op, "volume-group");
+	s->migration->snapshots = operation_has_option(s->op, "snapshots");
+	s->migration->empty_disk = operation_get_option(s->op, "empty-disk");
 	s->request.binds = message_keep(json_array());
 }
 
@@ -59,7 +53,7 @@ void service_read_storage_options(struct service *s, const struct cli_args *args
 /* Returns the node that runs the service's group, or NULL. */
 static const char *get_owner(const struct service *s)
 {
-	const json_t *group = field_find_by_name(call_get_status(s->cli), "groups", s->plan.group);
+	const json_t *group = field_find_by_name(s->op->status, "groups", s->draft.group);
 
 	return *field_get_string(group, "current") ? field_get_string(group, "current") : NULL;
 }
@@ -67,31 +61,31 @@ static const char *get_owner(const struct service *s)
 /* Any unit of a protected service may use the data, so all of them stop for the move. */
 static void include_all_units(struct service *s)
 {
-	json_t *units = s->plan.units;
+	json_t *units = s->draft.units;
 
 	if (json_array_size(units) < 2)
 		return;
-	(void)snprintf(s->name, sizeof s->name, "%s", strings_get(units, 0));
+	s->name = strings_get(units, 0);
 	s->resolved = message_empty(resolution);
 	service_resolve_units(s, units);
-	service_make_plan(s, "add-service");
+	service_redraft(s);
 }
 
 /* The first node is the likely source: that of --from, the service's owner, or this node. */
 static void choose_nodes(struct service *s, const char *from)
 {
 	struct migration *m = s->migration;
-	const json_t *nodes = s->plan.nodes;
+	const json_t *nodes = s->draft.nodes;
 	const char *node;
-	const char *owner = s->plan.is_protected ? get_owner(s) : NULL;
-	const char *first = from ?: owner ?: field_get_string(call_get_status(s->cli), "self");
+	const char *owner = s->draft.is_protected ? get_owner(s) : NULL;
+	const char *first = from ?: owner ?: field_get_string(s->op->status, "self");
 	size_t limit = m->kind == STORAGE_NEW_VOLUME ? 2 : NODES_MAX;
 
 	if (from && owner && strcmp(from, owner) != 0)
 		service_refuse(s,
 			       "%s runs on %s. To use the data of %s, first run: "
 			       "holdfast group move %s %s",
-			       s->unit, owner, from, s->plan.group, from);
+			       s->unit, owner, from, s->draft.group, from);
 	if (!from && !owner && json_array_size(nodes) > limit)
 		service_refuse(s,
 			       "more than two nodes can run %s. Choose the data with --from NODE",
@@ -100,7 +94,7 @@ static void choose_nodes(struct service *s, const char *from)
 		service_refuse(s, "--from: %s cannot run the service", from);
 	if (string_array_contains(nodes, first))
 		m->nodes[m->n_nodes++] = first;
-	each_string (node, s->plan.nodes)
+	each_string (node, s->draft.nodes)
 		if (m->n_nodes < limit && strcmp(node, first) != 0)
 			m->nodes[m->n_nodes++] = node;
 	if (m->kind == STORAGE_NEW_VOLUME && m->n_nodes < 2)
@@ -125,7 +119,7 @@ static bool is_on_storage(const struct service *s, const char *path)
 {
 	const char *point;
 
-	each_string (point, s->plan.mount_points)
+	each_string (point, s->draft.mount_points)
 		if (is_inside(path, point))
 			return true;
 	each_item (volume, s->migration->direct_volumes)
@@ -246,14 +240,14 @@ static void add_guarded_directories(struct service *s, const struct guard_list *
 	}
 }
 
-static void choose_directories(struct service *s, const struct cli_args *args)
+static void choose_directories(struct service *s)
 {
-	const char *replicate = cli_option_value(args, "replicate") ?: "";
+	const char *replicate = operation_get_option(s->op, "replicate") ?: "";
 	bool keeps_found = s->local_data && s->mount_point;
 
 	add_named_directories(s, replicate);
-	add_named_directories(s, cli_option_value(args, "data"));
-	s->migration->only_named = s->plan.is_protected && cli_has_option(args, "data");
+	add_named_directories(s, operation_get_option(s->op, "data"));
+	s->migration->only_named = s->draft.is_protected && operation_has_option(s->op, "data");
 	if (!*replicate && !s->migration->only_named && !keeps_found)
 		add_found_directories(s);
 }
@@ -298,7 +292,6 @@ static bool inherit_guards(struct service *s, struct guards *guards)
 static void choose_source(struct service *s)
 {
 	struct migration *m = s->migration;
-	char question[NAME_SIZE + 32];
 	size_t with_data = 0;
 
 	for (size_t i = m->n_nodes; i-- > 0;)
@@ -308,17 +301,15 @@ static void choose_source(struct service *s)
 		}
 	if (with_data < 2)
 		return;
-	fputs("Several nodes have data, and the service will use only those of one:\n",
-	      s->cli->err);
+	service_warn(s, "Several nodes have data, and the service will use only those of one:");
 	for (size_t i = 0; i < m->n_nodes; i++) {
 		const struct directory_contents sum = service_sum_contents(m, i);
 
-		text_printf(s->cli->err, "  %s: %d files, %s, last changed %s\n", m->nodes[i],
-			    (int)sum.files, text_bytes(sum.used_bytes),
-			    text_timestamp(sum.changed_wall_us));
+		service_warn(s, "  %s: %d files, %s, last changed %s", m->nodes[i], (int)sum.files,
+			     text_bytes(sum.used_bytes), text_timestamp(sum.changed_wall_us));
 	}
-	(void)snprintf(question, sizeof question, "Use the data of %s", m->nodes[m->source]);
-	confirm_prompt(s->cli, "--from NODE", question);
+	operation_ask(s->op, "from NODE",
+		      message_format("Use the data of %s", m->nodes[m->source]));
 }
 
 /* An earlier command may have left only the mount point, and the data on some other volume. */
@@ -368,7 +359,7 @@ static void check_files_of_standby(const struct service *s, const struct data_di
 			       "%s has %s on %s, and some on %s. To use those, first run: "
 			       "holdfast group move %s %s. To do without them, add --from %s",
 			       d->path, owner_has_files ? "files" : "no files", owner, standby,
-			       s->plan.group, standby, owner);
+			       s->draft.group, standby, owner);
 }
 
 static void check_owner_has_data(const struct service *s)
@@ -446,7 +437,7 @@ static bool try_disk_of_group(struct service *s, const struct planned_disk *disk
 	struct migration *m = s->migration;
 	const struct storage_state found =
 		inspect_storage(s, m->source, disk->device, disk->mount_point);
-	const char *group = s->plan.group;
+	const char *group = s->draft.group;
 
 	if (found.unmounted && get_owner(s) && strcmp(get_owner(s), m->nodes[m->source]) != 0)
 		service_refuse(s, "the data are on %s. First run: holdfast group move %s %s",
@@ -467,7 +458,7 @@ static bool find_disk_of_group(struct service *s, const struct guard *earlier)
 {
 	struct migration *m = s->migration;
 
-	each_item (disk, s->plan.disks) {
+	each_item (disk, s->draft.disks) {
 		const char *device = disk->device;
 
 		if (earlier && strcmp(earlier->device, device) != 0)
@@ -487,9 +478,9 @@ static bool find_disk_of_group(struct service *s, const struct guard *earlier)
 
 static _Noreturn void refuse_without_storage(const struct service *s)
 {
-	const char *group = s->plan.group;
+	const char *group = s->draft.group;
 
-	if (s->plan.disks.n)
+	if (s->draft.disks.n)
 		service_refuse(
 			s,
 			"the storage of group %s cannot take another directory, because an account "
@@ -503,11 +494,11 @@ static void choose_storage(struct service *s, const struct guard *earlier)
 {
 	struct migration *m = s->migration;
 
-	if (s->plan.new_disk.present) {
-		m->device = s->plan.new_disk.device;
+	if (s->draft.new_disk.present) {
+		m->device = s->draft.new_disk.device;
 		check_new_disk(s);
 	} else if (m->kind == STORAGE_NEW_VOLUME) {
-		if (!m->volume_exists && s->plan.is_protected && find_disk_of_group(s, earlier))
+		if (!m->volume_exists && s->draft.is_protected && find_disk_of_group(s, earlier))
 			return;
 		if (!m->volume_exists && earlier)
 			service_refuse_guard(s, earlier);
@@ -526,7 +517,7 @@ static void choose_storage(struct service *s, const struct guard *earlier)
 static void set_input_of_plan(struct service *s)
 {
 	const struct migration *m = s->migration;
-	struct plan_request *request = &s->request;
+	struct draft_request *request = &s->request;
 
 	s->volumes = m->direct_volumes;
 	each_item (volume, m->direct_volumes)
@@ -546,12 +537,12 @@ static void set_input_of_plan(struct service *s)
 
 static void accept_or_refuse_no_directory(struct service *s)
 {
-	if (s->plan.is_protected && json_array_size(s->plan.mount_points))
+	if (s->draft.is_protected && json_array_size(s->draft.mount_points))
 		service_refuse(s,
 			       "these data of %s are already on the storage of its group. If it is "
 			       "stopped, run: holdfast group start %s",
-			       s->unit, s->plan.group);
-	if (s->plan.is_protected || s->migration->kind == STORAGE_NEW_VOLUME)
+			       s->unit, s->draft.group);
+	if (s->draft.is_protected || s->migration->kind == STORAGE_NEW_VOLUME)
 		service_refuse(
 			s,
 			"no data of %s were found in /var, /srv or /opt. Name their directories: "
@@ -562,10 +553,10 @@ static void accept_or_refuse_no_directory(struct service *s)
 	s->migration = NULL;
 }
 
-void service_plan_migration(struct service *s, const struct cli_args *args)
+void service_plan_migration(struct service *s)
 {
 	struct migration *m = s->migration;
-	const char *from = cli_option_value(args, "from");
+	const char *from = operation_get_option(s->op, "from");
 	struct guards guards;
 
 	include_all_units(s);
@@ -586,13 +577,13 @@ void service_plan_migration(struct service *s, const struct cli_args *args)
 	do {
 		m->n_directories = 0;
 		add_guarded_directories(s, &guards.own);
-		choose_directories(s, args);
+		choose_directories(s);
 	} while (inherit_guards(s, &guards));
 	if (!m->n_directories && !m->direct_volumes.n) {
 		accept_or_refuse_no_directory(s);
 		return;
 	}
-	if (!from && !(s->plan.is_protected && get_owner(s)))
+	if (!from && !(s->draft.is_protected && get_owner(s)))
 		choose_source(s);
 	else if (!from)
 		check_owner_has_data(s);
@@ -605,52 +596,52 @@ void service_plan_migration(struct service *s, const struct cli_args *args)
 	set_input_of_plan(s);
 }
 
-static void print_directory(const struct service *s, const struct data_directory *d, FILE *out)
+static void print_directory(const struct service *s, const struct data_directory *d, json_t *out)
 {
 	const struct migration *m = s->migration;
 
 	if (d->complete) {
-		text_printf(out, "%s already has the data of %s, and keeps them.\n", m->device,
-			    d->path);
+		plan_add_line(out, "%s already has the data of %s, and keeps them.", m->device,
+			      d->path);
 		return;
 	}
-	text_printf(out, "%s will be copied from %s to %s.\n", d->path, m->nodes[m->source],
-		    m->device);
-	for (size_t i = 0; s->plan.is_protected && i < m->n_nodes; i++)
+	plan_add_line(out, "%s will be copied from %s to %s.", d->path, m->nodes[m->source],
+		      m->device);
+	for (size_t i = 0; s->draft.is_protected && i < m->n_nodes; i++)
 		if (i != m->source && d->contents[i].files)
-			text_printf(out, "The %d files that %s has there will not be copied.\n",
-				    (int)d->contents[i].files, m->nodes[i]);
+			plan_add_line(out, "The %d files that %s has there will not be copied.",
+				      (int)d->contents[i].files, m->nodes[i]);
 }
 
-void service_print_migration(const struct service *s, FILE *out)
+void service_print_migration(const struct service *s, json_t *out)
 {
 	const struct migration *m = s->migration;
 
 	for (size_t i = 0; i < 2; i++)
 		if (m->lacks_group[i])
-			text_printf(out, "On %s, %s will become volume group %s.\n", m->nodes[i],
-				    m->empty_disk, m->volume_group);
+			plan_add_line(out, "On %s, %s will become volume group %s.", m->nodes[i],
+				      m->empty_disk, m->volume_group);
 	for (size_t i = 0; i < 2; i++)
 		if (m->lacks_pool[i])
-			text_printf(out, "On %s, thin pool %s/%s will be created (%s).\n",
-				    m->nodes[i], m->volume_group, m->thin_pool,
-				    text_bytes(m->pool_bytes));
+			plan_add_line(out, "On %s, thin pool %s/%s will be created (%s).",
+				      m->nodes[i], m->volume_group, m->thin_pool,
+				      text_bytes(m->pool_bytes));
 	if (*m->volume && !m->volume_exists)
-		text_printf(out, "Volume %s will be created (%s)%s.\n", m->volume,
-			    text_bytes(m->volume_bytes),
-			    m->snapshots ? ", and can have snapshots" : "");
+		plan_add_line(out, "Volume %s will be created (%s)%s.", m->volume,
+			      text_bytes(m->volume_bytes),
+			      m->snapshots ? ", and can have snapshots" : "");
 	each_item (volume, m->direct_volumes)
-		text_printf(out, "Volume %s already has the data of %s, and keeps them.\n",
-			    volume->name, volume->notes.directory);
+		plan_add_line(out, "Volume %s already has the data of %s, and keeps them.",
+			      volume->name, volume->notes.directory);
 	for (size_t i = 0; i < m->n_directories; i++)
 		print_directory(s, &m->directories[i], out);
 	if (!service_sum_contents(m, m->source).bytes)
 		return;
-	fputs(service_is_volume(m->device)
-		      ? "The originals will be kept as DIRECTORY.before-holdfast.\n"
-		      : "The originals will stay on each node, below the mount points.\n",
-	      out);
-	fputs("The service will be stopped for the last pass of the copy.\n", out);
+	plan_add_line(out,
+		      service_is_volume(m->device)
+			      ? "The originals will be kept as DIRECTORY.before-holdfast."
+			      : "The originals will stay on each node, below the mount points.");
+	plan_add_line(out, "The service will be stopped for the last pass of the copy.");
 }
 
 void service_describe_migration(const struct service *s, json_t *result)
@@ -677,24 +668,23 @@ void service_describe_migration(const struct service *s, json_t *result)
 	(void)json_object_set_new(result, "moved_data", directories);
 }
 
-void service_print_storage_advice(const struct service *s)
+void service_advise_on_storage(const struct service *s)
 {
-	FILE *err = s->cli->err;
 	bool must_be_named = false;
 	const char *path;
 
-	if (json_array_size(s->plan.mount_points) || s->migration) {
-		fputs("- Name them with --data DIR,... to move them to the storage of the group.\n",
-		      err);
+	if (json_array_size(s->draft.mount_points) || s->migration) {
+		service_warn(s, "- Name them with --data DIR,... to move them to the storage of "
+				"the group.");
 		return;
 	}
-	fputs("- Add --disk DEVICE to move the data to a shared disk that has a file system.\n"
-	      "- Add --replicate to move the data to a volume, which DRBD replicates.\n",
-	      err);
+	service_warn(
+		s, "- Add --disk DEVICE to move the data to a shared disk that has a file system.");
+	service_warn(s, "- Add --replicate to move the data to a volume, which DRBD replicates.");
 	each_string (path, s->data)
 		must_be_named |= !may_choose_directory(path);
 	if (must_be_named)
-		fputs("  With either, name the directories outside /var, /srv and /opt with "
-		      "--data DIR,...\n",
-		      err);
+		service_warn(s,
+			     "  With either, name the directories outside /var, /srv and /opt with "
+			     "--data DIR,...");
 }

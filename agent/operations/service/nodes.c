@@ -1,22 +1,23 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* `holdfast service add`: inspects the nodes, and leaves the service's start to Holdfast alone. */
-#include "cli/call.h"
-#include "cli/service/service.h"
-#include "cli/text.h"
-#include "include/status.h"
+#include "agent/operations/service/service.h"
 
+#include <inttypes.h>
 #include <string.h>
 #include <sys/param.h>
+#include <sys/random.h>
+
+#define LINE_COLUMNS 100
 
 #define add_problem(s, node, format, ...) \
-	((s)->problems++, text_printf((s)->cli->err, "%s: " format "\n", node, __VA_ARGS__))
+	((s)->problems++, service_warn(s, "%s: " format, node, __VA_ARGS__))
 
 /* ---- inspection ---- */
 
 static _Noreturn void fail_checks(const struct service *s)
 {
-	cli_fail_exit(s->cli, CLI_FAILED, "CheckFailed",
-		      "nothing was changed. Correct these problems, and repeat this command");
+	operation_refuse(s->op, OPERATION_FAILED, "CheckFailed",
+			 "nothing was changed. Correct these problems, and repeat this command");
 }
 
 static void report_silent_node(struct service *s, const char *node, const char *unit)
@@ -41,7 +42,7 @@ static bool knows_more(const struct service *s, const struct resolution *found)
 /* Each node is asked, because an alias or a part can differ between them. */
 void service_resolve_units(struct service *s, json_t *names)
 {
-	const json_t *status = call_get_status(s->cli), *node;
+	const json_t *status = s->op->status, *node;
 	const struct resolve_request request = {.units = names,
 						.address = service_get_floating_ip(s)};
 
@@ -64,9 +65,53 @@ void service_resolve_units(struct service *s, json_t *names)
 	s->unit = s->resolved.main;
 }
 
+/* A node that is down may have any version. A witness without the key reads no configuration. */
+void service_choose_identity(struct service *s)
+{
+	const json_t *status = s->op->status, *node;
+	uint64_t id;
+
+	field_each (node, status, "nodes") {
+		const char *name = field_get_string(node, "name");
+
+		if (field_get_bool(node, "keyless"))
+			continue;
+		if (field_equals(node, "status", "Offline") ||
+		    !message_decode(capabilities,
+				    service_try_step(s, name, "", "describe-version", NULL))
+			     .records_services)
+			return;
+	}
+	if (getrandom(&id, sizeof id, 0) == sizeof id)
+		s->request.service_id = message_format("%016" PRIx64, id);
+}
+
+/* An address that a node has already, as after a handover, is adopted there. */
+static void check_new_address(struct service *s)
+{
+	const char *address = service_get_floating_ip(s), *node, *finder = NULL;
+	bool is_own = false;
+
+	each_string (node, s->draft.nodes) {
+		json_t *input = message_json(address_query, .address = address);
+		const struct address_answer answer = message_decode(
+			address_answer, service_try_step(s, node, "", "query-address", input));
+
+		if (*answer.obstacle)
+			add_problem(s, node, "cannot use the address %s: %s", address,
+				    answer.obstacle);
+		is_own |= answer.is_own;
+		if (answer.in_use)
+			finder = node;
+	}
+	if (finder && !is_own)
+		add_problem(s, finder, "another machine on the network has the address %s",
+			    address);
+}
+
 static bool is_listed(const struct service *s, const char *node)
 {
-	return string_array_contains(s->plan.nodes, node);
+	return string_array_contains(s->draft.nodes, node);
 }
 
 static bool belongs_to_service(const struct service *s, const char *unit)
@@ -102,15 +147,10 @@ static void add_launcher(struct service *s, const char *node, const char *unit)
 		report_silent_node(s, node, unit);
 }
 
-static bool is_socket_unit(const char *unit)
-{
-	return strcmp(strrchr(unit, '.') ?: "", ".socket") == 0;
-}
-
 /* Such a unit starts a server on demand, which a server that always runs does not need. */
 static bool is_activator(const char *unit)
 {
-	return is_socket_unit(unit) || strcmp(strrchr(unit, '.') ?: "", ".path") == 0;
+	return unit_name_has_type(unit, ".socket") || unit_name_has_type(unit, ".path");
 }
 
 static void check_launchers(struct service *s, const char *node, const char *unit,
@@ -119,7 +159,7 @@ static void check_launchers(struct service *s, const char *node, const char *uni
 	const char *other;
 
 	each_string (other, state->started_by) {
-		bool is_target = strcmp(strrchr(other, '.') ?: "", ".target") == 0;
+		bool is_target = unit_name_has_type(other, ".target");
 
 		if (is_activator(other))
 			add_launcher(s, node, other);
@@ -132,10 +172,10 @@ static void check_launchers(struct service *s, const char *node, const char *uni
 
 static bool has_refused_ebpf(const struct service *s, const char *node)
 {
-	struct cli target = cli_copy_quiet(s->cli);
+	const json_t *reply = cluster_try(s->op, node, "GetStatus", NULL, OPERATION_CALL_US);
 
-	target.host = node;
-	return field_equals(field_get_object(call_get_status(&target), "ebpf"), "state", "refused");
+	return field_equals(field_get_object(field_get_object(reply, "status"), "ebpf"), "state",
+			    "refused");
 }
 
 static void check_optional_isolation(struct service *s, const char *node,
@@ -146,12 +186,13 @@ static void check_optional_isolation(struct service *s, const char *node,
 	if (!*leak)
 		leak = state->predicted_leak;
 	each_string (launcher, state->started_by)
-		if (is_socket_unit(launcher))
+		if (unit_name_has_type(launcher, ".socket"))
 			leak = "it is socket-activated";
 	if (!*leak && has_refused_ebpf(s, node))
 		leak = "the eBPF programs could not be loaded";
 	if (*leak)
-		service_forgo_isolation(s, "it cannot be isolated on %s: %s", node, leak);
+		service_forgo_isolation(
+			s, message_format("it cannot be isolated on %s: %s", node, leak));
 }
 
 /* Checks that the unit can start on the node, and that only Holdfast will start it. */
@@ -172,7 +213,7 @@ static void check_unit(struct service *s, const char *node, const char *unit,
 	check_launchers(s, node, unit, state);
 	if (service_can_forgo_isolation(s))
 		check_optional_isolation(s, node, state, leak);
-	else if (s->plan.isolated && *leak)
+	else if (s->draft.isolated && *leak)
 		add_problem(s, node, "%s cannot be isolated: %s. " SERVICE_OTHER_PROTECTION, unit,
 			    leak);
 }
@@ -190,7 +231,7 @@ static void inspect_node(struct service *s, const char *node)
 			report_silent_node(s, node, entry->unit);
 			return;
 		}
-		if (is_listed(s, node) && !s->plan.is_protected)
+		if (is_listed(s, node) && !s->draft.is_protected)
 			check_unit(s, node, entry->unit, &state);
 		add_instance(s, node, entry->unit, &state, false);
 	}
@@ -246,7 +287,7 @@ static void check_instance(struct service *s, struct instance *instance, const c
 	const char *node = instance->node;
 	const char *unit = instance->unit;
 
-	if (s->running_on && strcmp(node, s->running_on) != 0 && runs_on(s, unit, s->running_on))
+	if (*s->running_on && strcmp(node, s->running_on) != 0 && runs_on(s, unit, s->running_on))
 		instance->stop = true;
 	else if (!is_listed(s, node))
 		add_problem(s, node,
@@ -256,8 +297,8 @@ static void check_instance(struct service *s, struct instance *instance, const c
 		add_problem(s, node,
 			    "%s runs here, but its floating IP is on %s. Stop the unit here, or "
 			    "run: holdfast group move %s %s",
-			    unit, owner, s->plan.group, node);
-	else if (s->running_on && strcmp(node, s->running_on) != 0)
+			    unit, owner, s->draft.group, node);
+	else if (*s->running_on && strcmp(node, s->running_on) != 0)
 		add_problem(s, node,
 			    "%s runs here, but the rest of the service on %s. Stop one part", unit,
 			    s->running_on);
@@ -271,33 +312,35 @@ bool service_group_has_leak(const struct service *s, const json_t *status)
 
 	field_each (problem, field_get_object(status, "verdict"), "problems")
 		if (field_equals(problem, "code", "isolation-leak") &&
-		    field_equals(problem, "object", s->plan.group))
+		    field_equals(problem, "object", s->draft.group))
 			return true;
 	return false;
 }
 
 void service_check_nodes(struct service *s)
 {
-	const json_t *status = call_get_status(s->cli), *node;
-	const json_t *group = field_find_by_name(status, "groups", s->plan.group);
+	const json_t *status = s->op->status, *node;
+	const json_t *group = field_find_by_name(status, "groups", s->draft.group);
 	const char *owner = field_get_string(group, "current");
 
 	if (field_equals(status, "mode", "maintenance") || field_get_bool(group, "maintenance"))
-		cli_fail_exit(s->cli, CLI_FAILED, "InMaintenance",
-			      "no service starts in maintenance mode. End it first");
+		operation_refuse(s->op, OPERATION_FAILED, "InMaintenance",
+				 "no service starts in maintenance mode. End it first");
 	/* A move of data that was killed may have left a protected service stopped or failed. */
-	if (group && !field_equals(group, "status", "Online") && !s->plan.is_protected)
-		cli_fail_exit(s->cli, CLI_FAILED, "NotOnline",
-			      "the address belongs to group %s, which is not online",
-			      field_get_string(group, "name"));
+	if (group && !field_equals(group, "status", "Online") && !s->draft.is_protected)
+		operation_refuse(s->op, OPERATION_FAILED, "NotOnline",
+				 "the address belongs to group %s, which is not online",
+				 field_get_string(group, "name"));
 	s->joins_group = group;
 	s->had_leak = service_group_has_leak(s, status);
+	if (!group && *s->request.address)
+		check_new_address(s);
 	field_each (node, status, "nodes")
 		if (field_get_bool(node, "can_host"))
 			inspect_node(s, field_get_string(node, "name"));
 	if (s->migration) {
 		each_item (instance, s->instances) {
-			if (!is_running_server(instance) || s->plan.is_protected)
+			if (!is_running_server(instance) || s->draft.is_protected)
 				continue;
 			instance->stop = true;
 			check_runs_on_disk(s, instance);
@@ -313,20 +356,20 @@ void service_check_nodes(struct service *s)
 	if (!s->problems)
 		service_check_disk(s);
 	if (json_array_size(s->data) && !s->local_data)
-		service_print_data_advice(s);
+		service_advise_on_data(s);
 	if (s->problems)
 		fail_checks(s);
 	if (json_array_size(s->data) && !s->local_data)
-		cli_fail_exit(s->cli, CLI_FAILED, "LocalData",
-			      "nothing was changed, because the data of %s would stay behind",
-			      s->unit);
+		operation_refuse(s->op, OPERATION_FAILED, "LocalData",
+				 "nothing was changed, because the data of %s would stay behind",
+				 s->unit);
 }
 
 /* ---- data ---- */
 
 bool service_find_data(struct service *s, const char *node)
 {
-	const struct data_request request = {.mount_points = s->plan.mount_points,
+	const struct data_request request = {.mount_points = s->draft.mount_points,
 					     .local_directories = s->request.local_directories,
 					     .keep_links = s->chooses_directories};
 
@@ -351,20 +394,22 @@ bool service_find_data(struct service *s, const char *node)
 	return true;
 }
 
-void service_print_data_advice(const struct service *s)
+void service_advise_on_data(const struct service *s)
 {
-	FILE *err = s->cli->err;
-	const char *path;
+	json_auto_t *lines = json_array();
+	const char *path, *line;
 
-	text_printf(err, "%s keeps data that would stay behind when it moves:\n", s->unit);
+	service_warn(s, "%s keeps data that would stay behind when it moves:", s->unit);
 	each_string (path, s->data)
-		text_printf(err, "  %s\n", path);
-	fputs("Choose one of these:\n", err);
-	service_print_storage_advice(s);
-	fputs("- Add --local-data if each node may keep different data.\n", err);
-	service_print_writable_directories(s, err);
+		service_warn(s, "  %s", path);
+	service_warn(s, "Choose one of these:");
+	service_advise_on_storage(s);
+	service_warn(s, "- Add --local-data if each node may keep different data.");
+	service_print_writable_directories(s, lines, lines);
+	each_string (line, lines)
+		service_warn(s, "%s", line);
 	if (s->advice)
-		text_printf(err, "%s\n", s->advice);
+		service_warn(s, "%s", s->advice);
 }
 
 /* ---- changes ---- */
@@ -376,18 +421,26 @@ static const char *describe_preparation(const struct instance *instance)
 	return instance->disable ? "disabled" : "stopped";
 }
 
-size_t service_print_preparations(const struct service *s, FILE *out)
+bool service_print_preparations(const struct service *s, json_t *out)
 {
-	size_t n = 0;
+	const char *line = "";
 
 	each_item (instance, s->instances) {
+		const char *sentence =
+			message_format("On %s, %s will be %s.", instance->node, instance->unit,
+				       describe_preparation(instance));
+
 		if (!instance->disable && !instance->stop)
 			continue;
-		text_printf(out, "On %s, %s will be %s.\n", instance->node, instance->unit,
-			    describe_preparation(instance));
-		n++;
+		if (*line && strlen(line) + strlen(sentence) >= LINE_COLUMNS) {
+			strings_append(out, line);
+			line = "";
+		}
+		line = message_format("%s%s%s", line, *line ? " " : "", sentence);
 	}
-	return n;
+	if (*line)
+		strings_append(out, line);
+	return *line;
 }
 
 /* The stop of an umbrella must not reach the workers that are kept. Returns the error, or NULL. */
@@ -411,10 +464,8 @@ static bool prepare_instance(struct service *s, const struct instance *instance,
 	if (service_is_interrupted(s))
 		return false;
 	error = change_instance(s, instance, verb);
-	if (error)
-		(void)snprintf(s->failure, sizeof s->failure, "cannot %s %s on %s: %s", verb,
-			       instance->unit, instance->node, error);
-	return !error;
+	return !error || service_fail(s, "cannot %s %s on %s: %s", verb, instance->unit,
+				      instance->node, error);
 }
 
 /* `systemctl disable` leaves the links that a generator or a package has installed. */
@@ -426,12 +477,10 @@ static bool is_still_started(struct service *s, const struct instance *instance)
 	const char *launcher;
 
 	each_string (launcher, state.started_by)
-		if (!belongs_to_service(s, launcher) && !is_activator(launcher)) {
-			(void)snprintf(s->failure, sizeof s->failure,
-				       "%s is still started by %s on %s. Remove that dependency",
-				       unit, launcher, node);
-			return true;
-		}
+		if (!belongs_to_service(s, launcher) && !is_activator(launcher))
+			return !service_fail(
+				s, "%s is still started by %s on %s. Remove that dependency", unit,
+				launcher, node);
 	return false;
 }
 
@@ -458,13 +507,13 @@ static void restore_instance(const struct service *s, const struct instance *ins
 	const char *error = change_instance(s, instance, verb);
 
 	if (error)
-		text_printf(s->cli->err, "%s: cannot %s %s again: %s\n", instance->node, verb,
-			    instance->unit, error);
+		service_warn(s, "%s: cannot %s %s again: %s", instance->node, verb, instance->unit,
+			     error);
 }
 
 void service_restore_nodes(const struct service *s)
 {
-	bool has_disks = json_array_size(s->plan.mount_points);
+	bool has_disks = json_array_size(s->draft.mount_points);
 
 	each_item (instance, s->instances) {
 		if (instance->claim)
@@ -474,28 +523,11 @@ void service_restore_nodes(const struct service *s)
 		if (!instance->running)
 			continue;
 		/* The removal has unmounted the group's disks, and the service needs them. */
-		if (s->new_text && has_disks && !instance->stop)
-			text_printf(
-				s->cli->err,
-				"%s has stopped on %s. Start it again when its disk is mounted.\n",
+		if (s->was_configured && has_disks && !instance->stop)
+			service_warn(
+				s, "%s has stopped on %s. Start it again when its disk is mounted.",
 				instance->unit, instance->node);
 		else
 			restore_instance(s, instance, "start");
-	}
-}
-
-/* The files that remain on a node that is down prevent no start. */
-void service_release_units(const struct service *s)
-{
-	struct cli quiet = cli_copy_quiet(s->cli);
-	const json_t *status = call_get_status(&quiet), *node;
-	const char *unit;
-
-	field_each (node, status, "nodes") {
-		if (!field_get_bool(node, "can_host") || field_equals(node, "status", "Offline"))
-			continue;
-		each_string (unit, s->plan.units)
-			(void)service_try_step(s, field_get_string(node, "name"), unit, "release",
-					       NULL);
 	}
 }

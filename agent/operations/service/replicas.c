@@ -3,10 +3,7 @@
  * `holdfast service add --replicate`: finds the volumes of earlier runs, and chooses the name and
  * size of a new one. Nothing is changed here; migrate.c carries the plan out.
  */
-#include "cli/call.h"
-#include "cli/service/service.h"
-#include "cli/text.h"
-#include "include/status.h"
+#include "agent/operations/service/service.h"
 
 #include <string.h>
 #include <sys/param.h>
@@ -21,9 +18,21 @@ struct volume_notes service_parse_notes(const char *text)
 	return message_decode(volume_notes, message_keep(json_loads(text, 0, NULL) ?: json_null()));
 }
 
+const json_t *service_fetch_volumes(const struct service *s)
+{
+	const json_t *list;
+
+	if (s->op->journal)
+		return service_call(s, NULL, "VolumeList", json_object(), CHECK_TIMEOUT_US);
+	list = cluster_call(s->op, NULL, "VolumeList", json_object(), CHECK_TIMEOUT_US);
+	if (!list)
+		operation_exit(s->op);
+	return list;
+}
+
 struct service_volume_list service_list_volumes(const struct service *s, const char *unit)
 {
-	const json_t *list = call_agent(s->cli, "VolumeList", json_object(), CALL_TIMEOUT_US);
+	const json_t *list = service_fetch_volumes(s);
 	struct service_volume_list volumes = {0};
 	const json_t *entry;
 
@@ -135,8 +144,8 @@ static void adopt_volume(struct service *s, const struct service_volume *volume)
 /* Returns the notes of all volumes that are not deleted, by name. */
 static json_t *collect_volume_notes(const struct service *s)
 {
-	const json_t *list = call_agent(s->cli, "VolumeList", json_object(), CALL_TIMEOUT_US);
-	json_t *notes = message_keep(json_object());
+	const json_t *list = service_fetch_volumes(s);
+	json_t *notes = list ? message_keep(json_object()) : NULL;
 	const json_t *entry;
 
 	field_each (entry, list, "volumes")
@@ -193,8 +202,8 @@ void service_adopt_volume_of_guard(struct service *s, const struct guard *guard)
 
 void service_name_volume(struct service *s)
 {
-	const json_t *list = call_agent(s->cli, "VolumeList", json_object(), CALL_TIMEOUT_US);
-	const char *stem = s->plan.stem;
+	const json_t *list = service_fetch_volumes(s);
+	const char *stem = s->draft.stem;
 	const json_t *taken;
 	char name[NAME_SIZE];
 
@@ -212,14 +221,13 @@ void service_name_volume(struct service *s)
 static struct storage_space ask_storage(const struct service *s, size_t node, const char *group,
 					const char *pool)
 {
-	struct cli target = *s->cli;
-	const json_t *reply;
-
-	target.host = s->migration->nodes[node];
-	reply = call_agent(
-		&target, "StorageCheck",
+	const json_t *reply = cluster_call(
+		s->op, s->migration->nodes[node], "StorageCheck",
 		json_pack("{s:s, s:s*, s:i}", "volume_group", group, "thin_pool", pool, "bytes", 0),
 		CHECK_TIMEOUT_US);
+
+	if (!reply)
+		operation_exit(s->op);
 	return message_decode(storage_space, json_object_get(reply, "output"));
 }
 
@@ -235,9 +243,8 @@ static struct storage_space check_storage(struct service *s, size_t node)
 	if (*found.failure)
 		service_refuse(s, "%s: %s", m->nodes[node], found.failure);
 	if (found.drbd_9)
-		text_printf(s->cli->err,
-			    "%s has DRBD 9, with which Holdfast has never been tested.\n",
-			    m->nodes[node]);
+		service_warn(s, "%s has DRBD 9, with which Holdfast has never been tested.",
+			     m->nodes[node]);
 	if (m->lacks_group[node]) {
 		json_t *input = message_json(storage_request, .device = m->empty_disk);
 
@@ -254,7 +261,7 @@ static struct storage_space check_storage(struct service *s, size_t node)
 static json_int_t check_both_storages(struct service *s)
 {
 	struct migration *m = s->migration;
-	const char *configured = s->plan.volume_group;
+	const char *configured = s->draft.volume_group;
 	struct storage_space a, b;
 
 	if (*configured && m->volume_group && strcmp(configured, m->volume_group) != 0)
@@ -293,7 +300,7 @@ static json_int_t plan_thin_pools(struct service *s, json_int_t group_bytes)
 	struct migration *m = s->migration;
 	json_int_t available = INT64_MAX;
 
-	m->thin_pool = *s->plan.thin_pool ? s->plan.thin_pool : DEFAULT_POOL;
+	m->thin_pool = *s->draft.thin_pool ? s->draft.thin_pool : DEFAULT_POOL;
 	m->pool_bytes = MAX(group_bytes / 10 * 9 - 32 * MIB, 0) / (4 * MIB) * (4 * MIB);
 	for (size_t i = 0; i < 2; i++) {
 		struct storage_space pool = message_empty(storage_space);

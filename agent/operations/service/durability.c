@@ -3,9 +3,8 @@
  * `holdfast service add`: finds the acknowledged writes that a takeover would lose. The next owner
  * gets only what has reached the storage, even if the former owner was merely paused.
  */
-#include "cli/service/service.h"
-#include "cli/text.h"
-#include "include/status.h"
+#include "agent/operations/service/service.h"
+#include "lib/service/risks.h"
 
 #include <fnmatch.h>
 
@@ -27,7 +26,7 @@ static bool keeps_data_on_each_node(const struct service *s, const struct profil
 /* A unit that only joins a group with storage may have nothing there. */
 static bool uses_storage(const struct service *s, const struct profile *profile)
 {
-	return s->migration || s->plan.new_disk.present ||
+	return s->migration || s->draft.new_disk.present ||
 	       ((profile->data || profile->data_command) && !keeps_data_on_each_node(s, profile));
 }
 
@@ -37,7 +36,7 @@ static bool uses_storage(const struct service *s, const struct profile *profile)
 static const char *locate_data(const struct service *s, const char *node)
 {
 	const struct migration *m = s->migration;
-	const char *holder = m ? m->nodes[m->source] : s->running_on;
+	const char *holder = m ? m->nodes[m->source] : *s->running_on ? s->running_on : NULL;
 
 	if (s->mount_point)
 		holder = NULL;
@@ -49,47 +48,19 @@ static const char *locate_data(const struct service *s, const char *node)
 	return strcmp(holder, node) == 0 ? "here" : "elsewhere";
 }
 
-static struct durability_report test_node(const struct service *s, const char *node,
-					  const char *unit)
-{
-	json_t *input = message_json(durability_request, .data = locate_data(s, node));
-	struct durability_report report = message_decode(
-		durability_report, service_try_step(s, node, unit, "test-durability", input));
-
-	if (!report.present)
-		report.lines = message_keep(json_pack(
-			"[s]", "Its settings are unknown, because the node has not tested "
-			       "them. Upgrade Holdfast there."));
-	return report;
-}
-
-/* Returns whether a finding must be corrected. Nodes with the same findings share a heading. */
+/* Returns whether a finding must be corrected. */
 static bool add_risks_of_settings(struct service *s, const char *unit)
 {
 	struct durability_report reports[NODES_MAX] = {0};
-	const size_t n = json_array_size(s->plan.nodes);
-	const char *node, *line;
-	bool mandatory = false;
+	const char *node;
 
-	each_string (node, s->plan.nodes)
-		reports[node_i] = test_node(s, node, unit);
-	for (size_t i = 0; i < n; i++) {
-		const char *names = strings_get(s->plan.nodes, i);
-
-		mandatory |= reports[i].mandatory;
-		if (!json_array_size(reports[i].lines))
-			continue;
-		for (size_t k = i + 1; k < n; k++) {
-			if (!json_equal(reports[i].lines, reports[k].lines))
-				continue;
-			names = message_format("%s and %s", names, strings_get(s->plan.nodes, k));
-			reports[k].lines = NULL;
-		}
-		add_risk(s, "%s on %s:", unit, names);
-		each_string (line, reports[i].lines)
-			add_risk(s, "  %s", line);
-	}
-	return mandatory;
+	each_string (node, s->draft.nodes)
+		reports[node_i] = message_decode(
+			durability_report,
+			service_try_step(
+				s, node, unit, "test-durability",
+				message_json(durability_request, .data = locate_data(s, node))));
+	return risks_describe(unit, s->draft.nodes, reports, s->risks);
 }
 
 /* ---- the file system ---- */
@@ -99,14 +70,14 @@ static void add_risks_of_disks(struct service *s, const char *unit)
 {
 	const struct migration *m = s->migration;
 
-	if (s->plan.new_disk.present || s->request.replicas.n) {
+	if (s->draft.new_disk.present || s->request.replicas.n) {
 		if (service_has_mount_option(s->request.mount_options, "sync"))
 			return;
 		add_risk(s, "%s, which has no profile:", unit);
 		add_risk(s, "  It loses the writes that it does not sync itself.");
 		return;
 	}
-	each_item (disk, s->plan.disks) {
+	each_item (disk, s->draft.disks) {
 		if (service_has_mount_option(disk->options, "sync") ||
 		    (m && strcmp(m->device ?: "", disk->device) != 0))
 			continue;
@@ -124,14 +95,6 @@ static void add_risks_of_disks(struct service *s, const char *unit)
 
 /* ---- the decision ---- */
 
-static void print_risks(const struct service *s, FILE *out)
-{
-	const char *line;
-
-	each_string (line, s->risks)
-		text_printf(out, "%s\n", line);
-}
-
 static const char *describe_way_out(const struct service *s, bool mandatory)
 {
 	const char *line;
@@ -147,8 +110,9 @@ static const char *describe_way_out(const struct service *s, bool mandatory)
 void service_check_durability(struct service *s)
 {
 	bool mandatory = false;
+	const char *line;
 
-	if (!json_array_size(s->plan.mount_points))
+	if (!json_array_size(s->draft.mount_points))
 		return;
 	each_item (entry, s->resolved.units) {
 		const struct profile profile = service_read_profile(s, entry->unit);
@@ -165,43 +129,25 @@ void service_check_durability(struct service *s)
 		add_risk(s, "%s, with any settings:", entry->unit);
 		add_risk(s, "  %s", profile.unsynced);
 	}
-	if (!json_array_size(s->risks) || (s->accepts_data_loss && !mandatory))
+	s->has_accepted_risks = json_array_size(s->risks) && s->accepts_data_loss && !mandatory;
+	if (!json_array_size(s->risks) || s->has_accepted_risks)
 		return;
-	print_risks(s, s->cli->err);
-	if (s->declines_restart)
-		fputs("Restart the service after a change of its settings.\n", s->cli->err);
-	cli_fail_exit(s->cli, CLI_FAILED, "DataLoss",
-		      "nothing was changed, because a takeover could lose data of %s. %s", s->unit,
-		      describe_way_out(s, mandatory));
+	each_string (line, s->risks)
+		service_warn(s, "%s", line);
+	if (s->request.no_restart)
+		service_warn(s, "Restart the service after a change of its settings.");
+	operation_refuse(s->op, OPERATION_FAILED, "DataLoss",
+			 "nothing was changed, because a takeover could lose data of %s. %s",
+			 s->unit, describe_way_out(s, mandatory));
 }
 
 void service_record_accepted_risks(const struct service *s)
 {
 	const char *node;
 
-	if (!json_array_size(s->risks))
+	if (!s->has_accepted_risks)
 		return;
 	each_item (entry, s->resolved.units)
-		each_string (node, s->plan.nodes)
+		each_string (node, s->draft.nodes)
 			(void)service_try_step(s, node, entry->unit, "accept-risks", NULL);
-}
-
-void service_print_unsafe_settings(struct cli *cli, const json_t *group, const char *unit,
-				   FILE *out)
-{
-	struct service s = service_new(cli);
-
-	s.running_on = field_get_string(group, "current");
-	s.plan.nodes = json_object_get(group, "nodes");
-	(void)add_risks_of_settings(&s, unit);
-	print_risks(&s, out);
-	/* A standby with other settings may not understand the owner's files. */
-	text_printf(out, "Run the commands above as root, first on %s.\n", s.running_on);
-}
-
-void service_print_accepted_risks(const struct service *s, FILE *out)
-{
-	if (json_array_size(s->risks))
-		fputs("A takeover can lose acknowledged writes (--accept-data-loss):\n", out);
-	print_risks(s, out);
 }

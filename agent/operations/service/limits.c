@@ -1,8 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* `holdfast service add`: what the profiles say about an application's storage and limits. */
-#include "cli/service/service.h"
-#include "cli/text.h"
-#include "include/status.h"
+#include "agent/operations/service/service.h"
 
 #include <string.h>
 
@@ -12,7 +10,7 @@ struct profile service_read_profile(const struct service *s, const char *unit)
 	struct profile found = message_empty(profile);
 	const char *node;
 
-	each_string (node, s->plan.nodes) {
+	each_string (node, s->draft.nodes) {
 		const struct profile there = message_decode(
 			profile, service_try_step(s, node, unit, "describe-profile", NULL));
 
@@ -33,7 +31,7 @@ struct profile service_read_profile(const struct service *s, const char *unit)
 
 bool service_is_unknown_application(const char *unit, const struct profile *profile)
 {
-	return !profile->units && strcmp(strrchr(unit, '.') ?: "", ".service") == 0;
+	return !profile->units && unit_name_has_type(unit, ".service");
 }
 
 /* Nothing says that an unknown application syncs its writes, so its file system must. */
@@ -71,7 +69,7 @@ bool service_has_mount_option(const char *options, const char *option)
 
 /* Other services may use a disk that the group already has, so the administrator decides. */
 static void print_missing_options(const struct planned_disk *disk, const char *unit,
-				  const char *wanted, FILE *out)
+				  const char *wanted, json_t *out)
 {
 	_cleanup_free_ char *copy = strdup(wanted);
 
@@ -79,35 +77,35 @@ static void print_missing_options(const struct planned_disk *disk, const char *u
 		/* durability.c decides whether the service can do without the option sync. */
 		if (*option && strcmp(option, "sync") != 0 &&
 		    !service_has_mount_option(disk->options, option))
-			text_printf(
+			plan_add_line(
 				out,
 				"%s needs the mount option %s for its data. If they are on "
-				"resource %s,\n"
-				"add it to the key 'options' there with 'holdfast config edit'.\n",
+				"resource %s, "
+				"add it to the key 'options' there with 'holdfast config edit'.",
 				unit, option, disk->resource);
 }
 
-void service_print_limits(const struct service *s, FILE *out)
+void service_print_limits(const struct service *s, json_t *out)
 {
-	bool adds_storage = s->plan.new_disk.present || s->request.replicas.n;
+	bool adds_storage = s->draft.new_disk.present || s->request.replicas.n;
 
 	if (adds_storage && *s->request.mount_options)
-		text_printf(out, "Its file system will be mounted with the options %s.\n",
-			    s->request.mount_options);
+		plan_add_line(out, "Its file system will be mounted with the options %s.",
+			      s->request.mount_options);
 	each_item (entry, s->resolved.units) {
 		const char *unit = entry->unit;
 		const struct profile found = service_read_profile(s, unit);
 
 		if (adds_storage && service_is_unknown_application(unit, &found) &&
 		    !s->accepts_data_loss)
-			text_printf(out,
-				    "%s has no profile. If it syncs its own writes, it is faster\n"
-				    "with --accept-data-loss, which leaves out the option sync.\n",
-				    unit);
+			plan_add_line(out,
+				      "%s has no profile. If it syncs its own writes, it is faster "
+				      "with --accept-data-loss, which leaves out the option sync.",
+				      unit);
 		if (!adds_storage)
-			each_item (disk, s->plan.disks)
+			each_item (disk, s->draft.disks)
 				print_missing_options(disk, unit, found.mount_options, out);
 		if (*found.limits)
-			text_printf(out, "Limits of %s: %s\n", unit, found.limits);
+			plan_add_line(out, "Limits of %s: %s", unit, found.limits);
 	}
 }

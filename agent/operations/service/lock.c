@@ -7,9 +7,7 @@
  * holds the lock there. Two commands may thus both give up, but a killed command leaves no lock
  * behind. The lock is taken in a step, because an administrator need not be root.
  */
-#include "cli/call.h"
-#include "cli/service/service.h"
-#include "include/status.h"
+#include "agent/operations/service/service.h"
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
 
@@ -17,20 +15,23 @@
 #include <string.h>
 #include <unistd.h>
 
-static void refuse_other_holder(const struct service *s, const char *node, const json_t *output,
-				const struct lock_holder *own)
+#define LOCK_TIMEOUT_US (60 * USEC_PER_SEC)
+
+static bool is_free(const struct service *s, const char *node, const json_t *output,
+		    const struct lock_holder *own)
 {
 	const struct lock_holder holder = message_decode(lock_holder, output);
 
-	if (*holder.name && strcmp(holder.name, own->name) != 0)
-		cli_fail_exit(s->cli, CLI_FAILED, "Busy",
+	return !*holder.name || strcmp(holder.name, own->name) == 0 ||
+	       operation_fail(s->op, OPERATION_FAILED, "Busy",
 			      "nothing was changed, because another 'holdfast service add' is in "
 			      "progress on %s. Repeat this command when it has ended",
 			      node);
 }
 
-void service_lock_additions(const struct service *s)
+bool service_lock_additions(const struct service *s)
 {
+	const struct operation local = {.socket = s->op->socket};
 	struct lock_holder own = {
 		.pid = getpid(),
 		.name = message_format("service-add-%d-%" PRIu64, getpid(),
@@ -39,22 +40,23 @@ void service_lock_additions(const struct service *s)
 	const json_t *output, *status, *node;
 
 	own.fd = file_create_memfd(own.name, "", 0); /* stays open until this process ends */
-	if (own.fd < 0)
-		cli_fail_exit(s->cli, CLI_FAILED, "Error", "cannot create a lock: %s",
-			      strerror((int)-own.fd));
-	output = service_run_step(s, NULL, "", "take-lock", message_encode(lock_holder, &own));
-	if (!output)
-		cli_fail_exit(s->cli, CLI_FAILED, "Error",
-			      "nothing was changed, because this node could not lock out other "
-			      "'holdfast service add' commands");
-	refuse_other_holder(s, "this node", output, &own);
-	status = call_get_status(s->cli);
+	output = cluster_try_step(
+		&local, NULL,
+		(struct node_step){"", "take-lock", message_encode(lock_holder, &own)},
+		LOCK_TIMEOUT_US);
+	status = cluster_get_status(s->op);
+	if (own.fd < 0 || !output || json_object_get(output, "failure") || !status)
+		return operation_fail(s->op, OPERATION_FAILED, "Error",
+				      "nothing was changed, because this node could not lock out "
+				      "other 'holdfast service add' commands");
+	if (!is_free(s, "this node", output, &own))
+		return false;
 	field_each (node, status, "nodes") {
 		const char *name = field_get_string(node, "name");
 
-		if (field_equals(node, "state", "member"))
-			refuse_other_holder(s, name,
-					    service_try_step(s, name, "", "describe-lock", NULL),
-					    &own);
+		if (field_equals(node, "state", "member") &&
+		    !is_free(s, name, service_try_step(s, name, "", "describe-lock", NULL), &own))
+			return false;
 	}
+	return true;
 }

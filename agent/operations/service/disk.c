@@ -1,19 +1,17 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* `holdfast service add`: checks a disk's reservations, what it hides, and the data's owners. */
-#include "cli/service/service.h"
-#include "cli/text.h"
-#include "include/status.h"
+#include "agent/operations/service/service.h"
 
 #include <string.h>
 
 void service_choose_reservation(struct service *s)
 {
-	const struct reservation_request *request = &s->plan.reservation;
+	const struct reservation_request *request = &s->draft.reservation;
 	const char *node;
 
 	if (!request->present)
 		return;
-	each_string (node, s->plan.nodes) {
+	each_string (node, s->draft.nodes) {
 		json_t *input = message_encode(reservation_request, request);
 		const struct reservation_report found = message_decode(
 			reservation_report,
@@ -34,24 +32,24 @@ void service_choose_reservation(struct service *s)
 				       node, request->device, found.error);
 	}
 	if (*s->request.not_reserved_because)
-		service_make_plan(s, "add-service");
+		service_redraft(s);
 }
 
-void service_print_reservation(const struct service *s, FILE *out)
+void service_print_reservation(const struct service *s, json_t *out)
 {
 	if (*s->request.not_reserved_because)
-		text_printf(out, "Its disk gets no reservation, because %s.\n",
-			    s->request.not_reserved_because);
-	else if (s->plan.new_disk.present)
-		text_printf(out, "%s will be reserved, so that only the owner can write to it.\n",
-			    s->plan.new_disk.device);
+		plan_add_line(out, "Its disk gets no reservation, because %s.",
+			      s->request.not_reserved_because);
+	else if (s->draft.new_disk.present)
+		plan_add_line(out, "%s will be reserved, so that only the owner can write to it.",
+			      s->draft.new_disk.device);
 }
 
 /* Returns the directories whose files must have the same owners on all nodes, or NULL. */
 static json_t *get_moving_paths(const struct service *s)
 {
 	if (s->migration)
-		return s->plan.mount_points;
+		return s->draft.mount_points;
 	return s->local_data ? NULL : s->data;
 }
 
@@ -94,12 +92,12 @@ static void check_hidden_files(struct service *s, const char *node, json_t *file
 	if (result.found)
 		return;
 	s->problems++;
-	text_printf(s->cli->err,
-		    "%s: the disk would hide the files in %s, such as %s, and %s. Copy the "
-		    "contents of that directory to the top of the disk, or rename the directory "
-		    "if they are obsolete\n",
-		    node, s->mount_point, strings_get(files, 0),
-		    result.present ? "has no copy of them" : "cannot be compared with them");
+	service_warn(s,
+		     "%s: the disk would hide the files in %s, such as %s, and %s. Copy the "
+		     "contents of that directory to the top of the disk, or rename the directory "
+		     "if they are obsolete",
+		     node, s->mount_point, strings_get(files, 0),
+		     result.present ? "has no copy of them" : "cannot be compared with them");
 }
 
 /* Returns whether the account has one ID. `nodes` has the reply of each node of the plan. */
@@ -110,20 +108,20 @@ static bool compare_account(const struct service *s, const char *account,
 	json_int_t first_id = 0;
 	bool same = true;
 
-	each_string (node, s->plan.nodes) {
+	each_string (node, s->draft.nodes) {
 		const json_t *id = json_object_get(nodes[node_i].ids, account);
 
 		/* The files of a missing account would belong to any account with its ID. */
 		if (!id && nodes[node_i].present && s->migration) {
-			text_printf(s->cli->err, "%s: %s does not exist here\n", node, account);
+			service_warn(s, "%s: %s does not exist here", node, account);
 			same = false;
 		} else if (id && !first_node) {
 			first_node = node;
 			first_id = json_integer_value(id);
 		} else if (id && json_integer_value(id) != first_id) {
-			text_printf(s->cli->err, "%s: %s has the ID %u here, but %u on %s\n", node,
-				    account, (unsigned int)json_integer_value(id),
-				    (unsigned int)first_id, first_node);
+			service_warn(s, "%s: %s has the ID %u here, but %u on %s", node, account,
+				     (unsigned int)json_integer_value(id), (unsigned int)first_id,
+				     first_node);
 			same = false;
 		}
 	}
@@ -137,7 +135,7 @@ static bool compare_accounts(struct service *s, json_t *accounts)
 	const char *node, *account;
 	bool same = true;
 
-	each_string (node, s->plan.nodes) {
+	each_string (node, s->draft.nodes) {
 		const json_t *reply =
 			service_run_step(s, node, s->unit, "resolve-accounts",
 					 message_json(storage_request, .accounts = accounts));
@@ -158,7 +156,7 @@ void service_check_disk(struct service *s)
 
 	if (!s->mount_point && !s->migration && (s->local_data || !json_array_size(s->data)))
 		return;
-	each_string (node, s->plan.nodes) {
+	each_string (node, s->draft.nodes) {
 		json_t *files = survey_node(s, node, accounts);
 
 		if (json_array_size(files))
@@ -166,9 +164,10 @@ void service_check_disk(struct service *s)
 	}
 	if (compare_accounts(s, accounts))
 		return;
-	fputs("Files that move between nodes need the same numeric IDs on all. Stop the service,\n"
-	      "change the IDs with usermod --uid or groupmod --gid, and then change the owner of\n"
-	      "the account's files with chown.\n",
-	      s->cli->err);
+	service_warn(
+		s,
+		"Files that move between nodes need the same numeric IDs on all. Stop the service, "
+		"change the IDs with usermod --uid or groupmod --gid, and then change the owner of "
+		"the account's files with chown.");
 	s->problems += s->mount_point || s->migration;
 }

@@ -1,25 +1,22 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-#ifndef HF_CLI_SERVICE_MIGRATION_H
-#define HF_CLI_SERVICE_MIGRATION_H
+#ifndef HF_AGENT_OPERATIONS_SERVICE_MIGRATION_H
+#define HF_AGENT_OPERATIONS_SERVICE_MIGRATION_H
 
 /*
  * The move of a service's directories to a disk or volume (docs/design/applications.md). The
  * strings and JSON values live until the command ends.
  */
 
-#include "cli/cli.h"
-#include "lib/service/layout.h"
-#include "lib/service/message.h"
 #include "include/cluster.h"
 #include "include/ipc/volume.h"
+#include "lib/service/layout.h"
+#include "lib/service/message.h"
 
 #include <string.h>
 
 #define DIRECTORIES_MAX 16
 
 struct service;
-
-#define service_refuse(s, ...) cli_fail_exit((s)->cli, CLI_FAILED, "CheckFailed", __VA_ARGS__)
 
 /* A volume that `service add` has created. */
 struct service_volume {
@@ -90,14 +87,14 @@ static inline bool service_is_volume(const char *device)
 /* ---- directories.c: these exit if they refuse ---- */
 
 /* Sets s->migration if the options ask for a move. Needs s->request. */
-void service_read_storage_options(struct service *s, const struct cli_args *args);
+void service_read_storage_options(struct service *s);
 /* Fills in s->migration and the input of the plan, or clears it if there is nothing to move. */
-void service_plan_migration(struct service *s, const struct cli_args *args);
-void service_print_migration(const struct service *s, FILE *out);
+void service_plan_migration(struct service *s);
+void service_print_migration(const struct service *s, json_t *out);
 /* Adds "volumes" and "moved_data" to the result of --json. */
 void service_describe_migration(const struct service *s, json_t *result);
-/* Prints the options that would move s->data. */
-void service_print_storage_advice(const struct service *s);
+/* Reports the options that would move s->data. */
+void service_advise_on_storage(const struct service *s);
 
 /* ---- earlier.c: what earlier commands have left ---- */
 
@@ -120,7 +117,10 @@ void service_refuse_unused_volumes(const struct service *s);
 void service_refuse_unused_copies(const struct service *s);
 /* Exits if a directory in s->data, or one that is accepted as local, has a newer copy. */
 void service_refuse_outdated_originals(const struct service *s);
-/* For `service remove`: returns whether there is a move to undo, and then sets s->migration. */
+/*
+ * For `service remove`: returns whether there is a move to undo, and then sets s->migration. It
+ * sets op->failure if a move must not be undone.
+ */
 bool service_find_unfinished_copy(struct service *s);
 /* For `service remove`: says where the data of the removed service are. */
 void service_print_kept_data(const struct service *s, const char *unit);
@@ -129,6 +129,8 @@ void service_print_kept_data(const struct service *s, const char *unit);
 
 /* The fields are empty if the notes of a volume are not ours. */
 struct volume_notes service_parse_notes(const char *text);
+/* Returns the reply of VolumeList. A planner exits if there is none, and a step gets NULL. */
+const json_t *service_fetch_volumes(const struct service *s);
 /* Returns the volumes whose notes name the unit. */
 struct service_volume_list service_list_volumes(const struct service *s, const char *unit);
 void service_use_volume(struct migration *m, const char *name);
@@ -145,8 +147,9 @@ struct directory_contents service_sum_contents(const struct migration *m, size_t
 
 /* ---- migrate.c: a bool result is false with s->failure ---- */
 
-/* Runs another holdfast command, and prints its messages only if it fails. Sets no s->failure. */
-bool service_run_quietly(const struct service *s, const char *const words[]);
+struct saved_migration service_save_migration(const struct service *s);
+/* Sets s->migration from s->saved_migration, for a resumed operation. */
+void service_restore_migration(struct service *s);
 /*
  * Runs one pass of a copy on `node` to its end, and stores the `since` for the next pass. A signal
  * can interrupt a copy, but not its deletion. An error is printed.
@@ -157,10 +160,14 @@ bool service_run_copy(struct service *s, const char *node, const struct copy_job
 bool service_copy_while_running(struct service *s);
 /* Stops the units of a protected service, and leaves the rest of its group running. */
 bool service_stop_units(struct service *s);
-/* Guards the stopped units, copies the rest, and plans again. */
+/* Guards the stopped units, and runs the last pass. */
+bool service_copy_last_changes(struct service *s);
+/* Makes the copy the only data that count. This can be repeated, but not undone. */
 bool service_switch_to_storage(struct service *s);
 /* Returns whether a copy may have newer data than its original. s->migration may be NULL. */
 bool service_has_moved_data(const struct service *s);
+/* Returns whether no directory needs a copy any more. */
+bool service_has_complete_data(const struct service *s);
 /* Ends the incomplete copies and removes their guards, so that the service can start again. */
 void service_abandon_copies(struct service *s);
 /* Deletes those copies, or their new volume. Counts in s->problems what is left. */

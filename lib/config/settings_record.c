@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: GPL-3.0-or-later */
+/* The key `service` of a service: its name in the record of each of its parts. */
+#include "lib/config/settings.h"
+
+#include "include/resource_type.h"
+
+static void get_record(const struct config *config, const struct settings_object *object,
+		       struct settings_list *ret)
+{
+	uint16_t unit = object->service.resource;
+
+	if (unit != UINT16_MAX && *config->resources[unit].service)
+		settings_list_add(ret, config->resources[unit].service);
+}
+
+/* A part that kept the old name would belong to no service. */
+static int set_record(struct settings_edit *edit, const char *name)
+{
+	const struct config_service *service = &edit->object.service;
+	const struct config *config = edit->config;
+	const struct resource_config *unit;
+	struct config_service other;
+	int r = 0;
+
+	if (service->resource == UINT16_MAX)
+		return settings_refuse(edit, "%s has no systemd unit, and so no record",
+				       service->name);
+	if (name && config_find_service(config, name, &other) &&
+	    other.resource != service->resource)
+		return settings_refuse(edit, "there is another service %s", name);
+	unit = &config->resources[service->resource];
+	(void)snprintf(edit->renamed, sizeof edit->renamed, "service:%s",
+		       unit->type->get_unit(unit));
+	for (uint16_t i = 0; r >= 0 && i < config->n_resources; i++) {
+		const struct settings_target part = {CONFIG_RESOURCE, &config->resources[i]};
+
+		if (!config_service_owns_resource(config, service, i))
+			continue;
+		r = settings_write(edit, part, "service", name);
+		if (r >= 0 && !name)
+			r = settings_write(edit, part, "service_id", NULL);
+	}
+	for (uint16_t i = 0; r >= 0 && i < config->n_monitors; i++)
+		if (config_service_owns_monitor(config, service, i))
+			r = settings_write(
+				edit,
+				(struct settings_target){CONFIG_MONITOR, &config->monitors[i]},
+				"service", name);
+	return r;
+}
+
+const struct settings_shortcut settings_record_key = {
+	.name = "service",
+	.section = CONFIG_GROUP,
+	.expects = "a name",
+	.help = "The name of the service, which each of its parts records.",
+	.set = set_record,
+	.get = get_record};
