@@ -11,7 +11,7 @@ import pytest
 import ledger
 from guide import Guide
 from lib import check_duration, report
-from machines import CONFIG
+from machines import CONFIG, Machines
 from postgres_cluster import postgres_version
 from readme_cluster import ReadmeCluster
 
@@ -21,6 +21,36 @@ ADDRESS, SECOND_ADDRESS = '10.0.0.100', '10.0.0.101'
 SERVER = 'ExecStart=/usr/bin/python3 -IS -m http.server --directory /usr/share 80'
 ASK = 'curl -sf -o /dev/null --max-time 0.1 http://{}/'
 DEAD_PORT_EXTRA_MS = 1000
+WRITER = 'while date >/srv/dir/now; do sleep 0.2; done'
+ALL_KINDS = """cluster = { name = "c"; };
+nodes = ( { name = "n1"; links = [ "10.0.0.1" ]; }, { name = "n2"; links = [ "10.0.0.2" ]; },
+  { name = "n3"; links = [ "10.0.0.3" ]; witness = true; } );
+groups = ( { name = "app"; accept_split_brain_risk = true; resources = (
+  { type = "disk"; name = "disk"; device = "/dev/shared"; mount_point = "/srv/disk"; },
+  { type = "bind"; name = "bind"; source = "/srv/disk/dir"; mount_point = "/srv/dir"; },
+  { type = "systemd"; name = "unit"; unit = "app.service"; },
+  { type = "exec"; name = "script"; depends = "bind"; start = [ "/root/script", "start" ];
+    stop = [ "/bin/true" ]; },
+  { type = "ocf"; name = "agent"; depends = "bind"; agent = "test:writer";
+    monitor_interval = "1s"; },
+  { type = "fip"; name = "ip"; address = "10.0.0.100/24"; },
+  { type = "probe_port"; name = "probe"; port = 9200; } ); } );
+monitors = (
+  { type = "disk"; name = "write"; path = "/srv/disk"; method = "write"; target = "disk";
+    interval = "1s"; timeout = "2s"; },
+  { type = "script"; name = "touch"; command = [ "/bin/touch", "/srv/dir/a" ]; target = "unit";
+    interval = "1s"; timeout = "2s"; } );
+"""
+WRITING_AGENT = """#!/bin/sh
+case $1 in
+meta-data) echo '<resource-agent name="writer"><parameters/><actions>
+    <action name="start" timeout="20s"/><action name="stop" timeout="20s"/>
+    <action name="monitor" timeout="2s" interval="1s"/></actions></resource-agent>' ;;
+start) : >/run/writer ;;
+stop) rm -f /run/writer ;;
+monitor) [ -e /run/writer ] || exit 7; date >/srv/dir/agent ;;
+esac
+"""
 
 
 class Servers(ReadmeCluster):
@@ -248,3 +278,30 @@ def test_separate_upss_shut_the_machines_down(use_cluster, owner_has_mains):
         for node in 'n3', standby:
             c.boot(node)
     c.wait('an answer', c.answers)
+
+
+def test_no_kind_of_resource_restarts_in_a_freeze_under_a_timeout_ratio(use_cluster):
+    c = use_cluster(Machines(3))
+    c.add_disk('/dev/shared')
+    c.up()
+    c.run('n1', 'mkdir -p files/dir; mkfs.ext4 -q -d files /dev/shared')
+    for node in 'n1', 'n2':
+        agent = '/usr/lib/ocf/resource.d/test/writer'
+        c.write(node, agent, WRITING_AGENT)
+        c.write(node, '/root/script', f'#!/bin/sh\n({WRITER}) >/dev/null 2>&1 &\n')
+        c.write(node, '/etc/systemd/system/app.service', f'[Service]\nExecStart=sh -c "{WRITER}"\n')
+        c.run(node, f'chmod +x script {agent}; systemctl daemon-reload')
+    c.create_cluster(ALL_KINDS)
+    owner = c.wait_group('n1', 'app')['current']
+
+    def count_stops_after_freeze():
+        c.run(owner, 'fsfreeze --freeze /srv/disk; sleep 8; fsfreeze --unfreeze /srv/disk; sleep 3')
+        return len(c.events(owner, 'resource-stopping'))
+
+    stops = len(c.events(owner, 'resource-stopping'))
+    c.run(owner, 'holdfast timeouts set 10 2m --wait')
+    assert count_stops_after_freeze() == stops
+    # Without the ratio, the same freeze is a failure.
+    c.run(owner, 'holdfast timeouts reset')
+    c.wait_healthy()
+    assert count_stops_after_freeze() > stops

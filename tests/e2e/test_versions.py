@@ -7,6 +7,7 @@ FORMER names a directory with its programs.
 import json
 import os
 import re
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -14,7 +15,9 @@ import pytest
 
 import lib
 import next_version
+import test_fencing
 from lib import check, check_single_owner, report
+from power import PoweredCluster
 from test_bpf_datapath import (
     check_no_request_lost,
     make_bpf_cluster,
@@ -23,10 +26,13 @@ from test_bpf_datapath import (
 )
 from test_service import ADD, CLUSTER, SERVER, Services
 from test_status_reasons import wait_status_reason
+from test_witness import Pair
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
-PROGRAMS = sorted({*next_version.PROGRAMS, 'holdfast-work'} - {'holdfast-operation'})
+PROGRAMS = sorted(
+    {*next_version.PROGRAMS, 'holdfast-work', 'holdfast-witness'} - {'holdfast-operation'}
+)
 
 
 def build_previous_release():
@@ -188,3 +194,37 @@ def test_unknown_version(use_cluster):
     check(c.wait_owner(['n1', 'n2']) != 'n3', 'it runs the group alone')
     c.run_in('n3', 'nft', 'delete', 'table', 'inet', 'other')
     c.wait_stable()
+
+
+@pytest.mark.timeout(2700)
+@pytest.mark.parametrize('old_witness', [False, True])
+def test_witness_of_the_other_version(use_cluster, old_witness):
+    """Each node in turn is alone with the witness. n1 runs the previous release."""
+    previous = build_previous_release()
+    c = use_cluster(Pair())
+    c.programs = {'n1': previous, 'n2': lib.BIN}
+    if old_witness:
+        c.for_all('holdfast-witness')
+        shutil.copy(f'{previous}/holdfast-witness', c.dir)
+    c.up()
+    for _ in c.daemons:
+        c.wait_members('n2', c.names)
+        dead, _, _, since = lib.trigger_failover(c, c.power_off)
+        check_single_owner(c.watch, since, c.watch.now())
+        c.boot(dead)
+
+
+@pytest.mark.timeout(2700)
+def test_fenced_pair_of_two_versions(use_cluster):
+    """Each version wins a fence race as the owner, and then fences a crashed owner."""
+    c = use_cluster(PoweredCluster(fencing='priority_delay = "5s";'))
+    c.programs = {'n1': build_previous_release(), 'n2': lib.BIN}
+    test_fencing.wait_fencing_ready(c.up())
+    w = test_fencing.start_served_watch(c)
+    for _ in c.names:
+        race = test_fencing.run_fence_race(c)
+        check(race['survived'] and race['owns'] and not race['both'], f'{race}')
+        since = w.now()
+        c.crash(race['owner'])
+        heir, _ = test_fencing.check_fenced_takeover(c, race['owner'], since)
+        test_fencing.check_rejoin(c, race['owner'], heir, since)

@@ -18,6 +18,7 @@ from lib import (
     SETTLE_TIME,
     VIP,
     Cluster,
+    Failure,
     Varlink,
     check_lost_requests,
     check_single_owner,
@@ -43,11 +44,16 @@ class Pair(Cluster):
         self.env['INVOCATION_ID'] = 'test'  # Only a supervised daemon does hot restarts.
 
     def wait_healthy(self):
-        def is_healthy(node):
-            status = self.status(node)
-            return status and status['verdict']['level'] == 'healthy'
+        def verdict(node):
+            return (self.status(node) or {'verdict': {'level': 'no reply'}})['verdict']
 
-        self.wait('a healthy cluster', lambda: all(map(is_healthy, self.daemons)))
+        def is_healthy():
+            return all(verdict(node)['level'] == 'healthy' for node in self.daemons)
+
+        try:
+            self.wait('a healthy cluster', is_healthy)
+        except Failure as error:
+            raise Failure(f'{error}: {[verdict(node) for node in self.daemons]}') from None
         return self
 
     def witness_files(self):
