@@ -66,7 +66,7 @@ static bool permits_group_key(const struct comparison *c, struct versions v,
 
 /* ---- addresses ---- */
 
-/* The command cannot verify an address that is routed, or has no duplicate check. */
+/* The command cannot verify an address that is on loopback, or has no duplicate check. */
 static bool permits_address(const struct comparison *c, const struct net_fip_config *fip)
 {
 	for (uint16_t r = 0; r < c->before->n_resources; r++) {
@@ -76,7 +76,7 @@ static bool permits_address(const struct comparison *c, const struct net_fip_con
 		    memcmp(&old->address, &fip->address, fip->family == AF_INET ? 4 : 16) == 0)
 			return old->prefix == fip->prefix;
 	}
-	return !fip->routed && fip->check_ms;
+	return !net_fip_is_on_loopback(fip) && fip->check_ms;
 }
 
 static bool keeps_dependencies(const struct config *from, const struct resource_config *old,

@@ -126,6 +126,21 @@ def test_port_follows_the_group(use_cluster):
 
 
 @pytest.mark.slow
+def test_commands_of_the_guide(use_cluster):
+    c = Balanced()
+    c.set_resources(c.service('app'))
+    owner = use_cluster(c).up().wait_group('n1', 'web')['current']
+    for block in read_blocks('floating-ips.md', 'Behind a load balancer'):
+        if block.text.startswith('holdfast resource add'):
+            c.cli('n1', *block.text.split()[1:], '--yes')
+    c.wait_probed([owner])
+    assert '10.0.0.110/32' in c.run_in(owner, 'ip', 'address', 'show', 'lo').stdout
+    assert c.told('app').count((owner, 'start')) == 1
+    c.cli('n1', 'resource', 'remove', 'web-probe', '--yes')
+    c.wait('the responder to end', lambda: not c.responder_pids(owner))
+
+
+@pytest.mark.slow
 def test_idle_and_slow_clients_do_not_keep_a_balancer_out(use_cluster):
     c = use_cluster(Balanced()).up()
     owner = c.wait_probed()
