@@ -94,8 +94,10 @@ def test_configuration_and_floating_ips(pair):
     with guide:
         guide.custom()
         guide.through('Tune the failover time')
-        # A daemon writes the file and its .previous copy after it has applied the configuration.
+        # A daemon writes the file after it has applied the configuration.
         pair.wait('all nodes to write the new file', lambda: tuned_nodes() == pair.names)
+        guide.step()
+        guide.substitute('VERSION', re.findall(r'version (\d+)', guide.output)[1])
     pair.wait('all nodes to write the previous file', lambda: not tuned_nodes())
     with Guide(pair, 'floating-ips.md', end='HAProxy or nginx with a VIP') as guide:
         guide.step()
@@ -323,8 +325,10 @@ def test_fencing(pair):
     before = starts(pair, 'n1')
     with Guide(pair, 'fencing.md', end='A UPS with NUT') as guide:
         guide.through('Store the BMC password')
+        pair.run('n1', 'echo secret >/etc/holdfast/bmc.secret')
         for node in pair.names:
-            pair.run(node, 'cd /etc/holdfast; umask 77; echo secret | tee {bmc,hypervisor}.secret')
+            pair.run(node, 'umask 77; echo secret >/etc/holdfast/hypervisor.secret')
+        guide.substitute('ip=10.80.0.100', 'ip=10.80.0.100 --yes </dev/null')  # has no password
         guide.through('IPMI')
         pair.wait_healthy()
         guide.step()
