@@ -48,6 +48,8 @@ static inline const char *config_service_get_record(const struct config_service 
 }
 /* `resource` must be a systemd resource. */
 struct config_service config_get_service_of_unit(const struct config *config, uint16_t resource);
+/* Whether it is an address or a probe port, which all services of its group share. */
+bool config_resource_attracts_clients(const struct resource_config *resource);
 /* Whether the object is removed with the service, unless another resource needs it. */
 bool config_service_owns_resource(const struct config *config, const struct config_service *service,
 				  uint16_t resource);

@@ -186,6 +186,11 @@ bool config_service_has_unit(const struct config *config, const struct config_se
 				  &config->resources[service->resource]);
 }
 
+bool config_resource_attracts_clients(const struct resource_config *r)
+{
+	return r->fip || r->type == &resource_probe_port;
+}
+
 bool config_service_owns_resource(const struct config *config, const struct config_service *service,
 				  uint16_t resource)
 {
@@ -198,7 +203,7 @@ bool config_service_owns_resource(const struct config *config, const struct conf
 	if (r->type->get_unit)
 		return config_service_has_unit(config, service, resource);
 	/* Such an address would otherwise stay online under the name of the removed service. */
-	if (r->fip && !service->shares_group &&
+	if (config_resource_attracts_clients(r) && !service->shares_group &&
 	    strcmp(config->groups[r->group].name, service->name) == 0)
 		return true;
 	if (*r->service)

@@ -31,7 +31,8 @@ def test_service_is_removed_with_its_later_parts(c):
     url = f'http://{ADDRESS}/hostname'
     c.run('n1', f'holdfast set app address=10.0.0.100/24,10.0.0.101/24 check={url} --yes')
     assert list_services(c)['app']['checks'] == [url]
-    assert 'hostname' not in list_services(c, 'runuser -u games -g holdfast-view --')['app']['checks'][0]
+    viewer = 'runuser -u games -g holdfast-view --'
+    assert 'hostname' not in list_services(c, viewer)['app']['checks'][0]
     assert '10.0.0.101' in c.run('n1', 'holdfast service remove app --yes')
     assert list(list_services(c)) == ['other'] and not c.status('n1')['monitors']
     c.on_hosts('! ip address | grep 10.0.0.10[01]')

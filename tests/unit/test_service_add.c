@@ -214,6 +214,15 @@ TEST(service_with_a_further_address_is_removed_whole)
 		}
 }
 
+/* A load balancer would otherwise keep sending clients to a node without the service. */
+TEST(probe_port_leaves_with_its_service)
+{
+	const char *text = plan("add-service", WITH_WITNESS, ADDRESS RECORDED);
+
+	text = insert_resource(text, "{ type = \"probe_port\"; name = \"p\"; port = 9000; },\n");
+	expect_only_the_cluster(plan("remove-service", text, ANY));
+}
+
 TEST(recorded_service_keeps_its_parts_under_any_names)
 {
 	const char *text = plan("add-service", WITH_WITNESS,

@@ -24,8 +24,8 @@ struct removal {
 
 static bool is_address_or_storage(const struct resource_config *r)
 {
-	return r->fip || r->type == &resource_disk || r->type == &resource_bind ||
-	       r->type == &resource_volume;
+	return config_resource_attracts_clients(r) || r->type == &resource_disk ||
+	       r->type == &resource_bind || r->type == &resource_volume;
 }
 
 /* Without a unit, nothing says how to give a program or a database back to its nodes. */
@@ -122,7 +122,8 @@ static bool choose_leaving_resources(struct removal *x)
 		if (x->is_last && x->d.in.keep_running)
 			x->leaves[i] = r->group == x->service.group;
 		else
-			x->leaves[i] = x->owned[i] && (x->is_last || !r->fip);
+			x->leaves[i] =
+				x->owned[i] && (x->is_last || !config_resource_attracts_clients(r));
 	}
 	/* Each resource follows its dependencies. */
 	for (uint16_t i = config->n_resources; i-- > 0;) {
