@@ -123,8 +123,9 @@ static int start_main(int, char **argv)
 	}
 	(void)close(ready[1]);
 	/* The responder writes one byte after its setup, and closes the pipe once it answers. */
-	return read(ready[0], &byte, 1) == 1 && read(ready[0], &byte, 1) == 0 ? EXIT_SUCCESS
-									      : EXIT_FAILURE;
+	if (read(ready[0], &byte, 1) != 1)
+		return EXIT_FAILURE;
+	return read(ready[0], &byte, 1) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
 static int stop_main(int, char **argv)

@@ -94,7 +94,7 @@ static bool connect_to_node(struct relay *relay, const char *name)
 	const struct proxy_settings *s = &relay->channel->settings;
 
 	for (unsigned int k = 0; k < 2U * s->n_links; k++) {
-		const uint8_t link = (uint8_t)(k % s->n_links);
+		const uint8_t link = (uint8_t)(k < s->n_links ? k : k - s->n_links);
 		const bool is_dead = s->dead_links[relay->slot->node] >> link & 1;
 		int r = -EACCES;
 
