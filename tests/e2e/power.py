@@ -23,7 +23,7 @@ import peers  # noqa: E402
 import redfish_emulator  # noqa: E402
 
 # A real BMC needs seconds to cut the power. The fencing delay must outlast that.
-USUAL_BMC, USUAL_PRIORITY_DELAY = 'late 1', '2s'
+USUAL_BMC, USUAL_PRIORITY_DELAY = 'late 1', '3s'
 
 MACHINE_SCRIPT = """#!/bin/sh
 # machine 0|1|crash: takes the power of NODE away, or gives it back; crash: it halts, \

@@ -542,7 +542,8 @@ def test_two_clusters_share_a_witness(use_cluster):
 
 class FencedPair(Pair, PoweredCluster):
     def __init__(self):
-        super().__init__()
+        # Without the witness, the status warns if a power-off has outlasted this delay.
+        super().__init__(fencing='priority_delay = "auto";')
         del self.devices[f'bmc-{WITNESS}']
         self.levels[WITNESS] = []
 

@@ -12,7 +12,10 @@ SERVICE = f'{TIMEOUTS} clone = true; isolate_on_quorum_loss = true; verify_stop 
 
 # A section stands for all its keys.
 EXCLUDED_KEYS = {
-    'written only by Holdfast': 'managed volumes sites pairs accounts tokens nodes.removed',
+    'written only by Holdfast': (
+        'managed volumes sites pairs accounts tokens nodes.removed monitors.service '
+        'resources.service resources.service_id'
+    ),
     'changed only by `node add` and `node replace`': 'nodes.witness_key nodes.witness_port',
     'contains other keys': 'file agent.watchdog fencing.devices nodes.fence groups.resources',
     'an older name of another key': (

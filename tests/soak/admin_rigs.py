@@ -421,7 +421,7 @@ class Fenced(Rig):
             for node in self.names
         ).replace(self.dir, '/etc/holdfast')
         return (
-            'fencing = { priority_delay = "2s"; retry_wait = "1s"; check_interval = "5s";\n'
+            'fencing = { priority_delay = "4s"; retry_wait = "1s"; check_interval = "5s";\n'
             f'  devices = ( {devices} ); }};'
         )
 

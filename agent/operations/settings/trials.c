@@ -103,7 +103,8 @@ static void try_new_address(const struct change *change, const struct resource_c
 	json_auto_t *nodes = json_array(), *answer = NULL;
 	char host[INET6_ADDRSTRLEN], written[sizeof host + 4];
 
-	if (!fip || net_fip_is_on_loopback(fip) || !fip->check_ms || config_has_address(op->config, fip))
+	if (!fip || net_fip_is_on_loopback(fip) || !fip->check_ms ||
+	    config_has_address(op->config, fip))
 		return;
 	(void)inet_ntop(fip->family, &fip->address, host, sizeof host);
 	(void)snprintf(written, sizeof written, "%s/%u", host, fip->prefix);
