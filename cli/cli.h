@@ -48,8 +48,6 @@ struct cli {
 	enum cli_exit failure; /* Exit code of the latest error. */
 	/* The nearest name to an unknown one, which a NoSuch... error suggests; or NULL. */
 	const char *meant_name;
-	/* Runs another command line in a child process, and returns its exit code. */
-	enum cli_exit (*run_nested)(char **argv, FILE *in, FILE *out, FILE *err);
 };
 
 struct cli_option {

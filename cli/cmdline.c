@@ -201,7 +201,6 @@ static enum cli_exit execute_command_line(struct cli *cli, const struct cli_args
 	cli->color = cli->terminal && !(no_color && *no_color);
 	cli->socket = socket && *socket ? socket : VARLINK_SOCKET_PATH;
 	cli->command = "";
-	cli->run_nested = cli_run_command_line_in_child;
 	if (line.argv[1] && strcmp(line.argv[1], "__complete") == 0)
 		return cli_complete(cli, line.argv + 2);
 	command = parse_command_line(cli, &line, &args);

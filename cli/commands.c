@@ -734,7 +734,7 @@ const struct cli_command cli_commands[] = {
 	{"node remove", "NODE", 1, 1, "remove a node from the cluster",
 	 "The node's groups move to other nodes first. If the node is unreachable, you must first "
 	 "confirm that it is powered off.",
-	 node_remove_options, cli_node_remove, NULL},
+	 node_remove_options, cli_run_operation, NULL},
 	{"node replace", "NODE", 1, 1, "replace a lost node with a new machine",
 	 "Prints the command to run on the new machine, which may have another name and other "
 	 "addresses. The old machine must stay off. A witness gets a new key of its own.",

@@ -850,53 +850,12 @@ struct event_names config_event_names(const struct config *config);
 /* ---- editing the text of a file, preserving everything else ---- */
 
 /*
- * Returns `text` with `entry` replacing the node `name`, or appended to the nodes if there is no
- * such node. The caller frees the result. Returns NULL if the text has no nodes or memory runs out.
- */
-char *config_text_add_node(const char *text, const char *name, const char *entry);
-/*
- * Returns `text` with the node's entry reduced to its name and `removed`, so that node IDs do not
- * change. The caller frees the result. Returns NULL if the node is not found or memory runs out.
- */
-char *config_text_remove_node(const char *text, const char *name);
-/*
  * Returns `text` with the name and link addresses of `to` in place of those of `from`, also in the
  * lists that refer to the node. The caller frees the result; NULL if the node is not found or
  * memory runs out.
  */
 char *config_text_replace_node(const char *text, const struct node_config *from,
 			       const struct node_config *to);
-/*
- * Return `text` with `entry` appended to a list, or without the list's entry `name`. The list is at
- * the top level, such as "groups", or inside `group` if that is not NULL. A missing top-level list
- * is created. The caller frees the result, which is NULL if the group or the entry is not found or
- * memory runs out.
- */
-char *config_text_add_entry(const char *text, const char *group, const char *list,
-			    const char *entry);
-char *config_text_remove_entry(const char *text, const char *group, const char *list,
-			       const char *name);
-/*
- * Likewise, returns `text` with `setting`, such as "a = 1; " or "", in place of `key`. That is a
- * key of the group itself if `resource` is NULL. A missing key is appended.
- */
-char *config_text_replace_key(const char *text, const char *group, const char *resource,
-			      const char *key, const char *setting);
-/* Likewise for a key of the section `cluster`. */
-char *config_text_replace_cluster_key(const char *text, const char *key, const char *setting);
-
-/* The cluster section, or a node, group, resource, exclusion or monitor. */
-struct config_text_place {
-	enum config_section section;
-	const char *name;
-	const char *group; /* for a resource; otherwise NULL */
-};
-/*
- * Likewise, returns `text` with `value`, in the syntax of the file, as the value of `key`, or
- * without that key if `value` is NULL. "a.b" is the key b within the braces of key a.
- */
-char *config_text_set_key(const char *text, const struct config_text_place *place, const char *key,
-			  const char *value);
 
 /* ---- printing, in the file's own syntax ---- */
 

@@ -24,4 +24,11 @@ enum command_outcome command_evaluate_progress(const struct request_context *req
 					       struct tracked_command *c,
 					       char text[COMMAND_TEXT_SIZE]);
 
+/* ---- command_rejection.c ---- */
+
+/* Returns a phrase such as "group web" or "the cluster". */
+const char *command_object_name(const struct config *config, const struct command *c);
+_Noreturn void fail_with_rejection_reason(const struct request_context *req,
+					  const struct command *c, const char *name);
+
 #endif

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * Who has begun each maintenance mode, why, and until when. The core knows only that the mode is on.
- * Each node keeps the notes in a file, and the newest note of an object wins. A note that is lost
- * leaves the mode on, which is the safe side.
+ * Who has begun each maintenance mode, why, and until when. The core knows only that the mode is
+ * on. Each node keeps the notes in a file, and the newest note of an object wins. A note that is
+ * lost leaves the mode on, which is the safe side.
  */
 #include "agent/manager/maintenance.h"
 
@@ -75,7 +75,9 @@ static bool is_obsolete(const struct request_context *req, const char *key, cons
 	       (uint64_t)field_get_int(note, "since_wall_us") + COMMAND_US < clock_wall_us();
 }
 
-/* Merges `news`, which may be NULL, into the file. Returns the result, or NULL if it is not stored. */
+/*
+ * Merges `news`, which may be NULL, into the file. Returns the result, or NULL if it is not stored.
+ */
 static json_t *store_notes(const struct request_context *req, const json_t *news)
 {
 	_cleanup_close_ int lock = lock_file(req, ".lock", 0);

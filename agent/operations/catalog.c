@@ -28,6 +28,7 @@ static const struct planner planners[] = {
 	{"monitor add", .plan = plan_object_add},
 	{"monitor remove", .plan = plan_object_remove},
 	{"monitor set", .plan = plan_object_set},
+	{"node remove", .plan = plan_node_remove},
 	{"notify add", .plan = plan_notify},
 	{"notify remove", .plan = plan_notify},
 	{"notify set", .plan = plan_notify},
@@ -39,12 +40,22 @@ static const struct planner planners[] = {
 	{"service remove", .plan = plan_service_remove},
 	{"set", .plan = plan_object_set},
 	{"unset", .plan = plan_object_set},
+	{"volume create", .plan = plan_storage},
 	{},
 };
 
 static const struct step_type *const steps[] = {
-	&step_commit,	     &step_no_return,	&step_store_password, &step_keep_serving,
-	&step_verify_groups, &step_move_groups, &step_report_groups,  NULL,
+	&step_commit,
+	&step_no_return,
+	&step_store_password,
+	&step_keep_serving,
+	&step_verify_groups,
+	&step_move_groups,
+	&step_report_groups,
+	&step_forget_volumes,
+	&step_stop_node,
+	&step_remove_node,
+	NULL,
 };
 
 /* Each of these lists ends with an entry without a name. */

@@ -56,6 +56,9 @@ void plan_add_step(struct plan *plan, const struct step_type *type, json_t *argu
 /* Appends a line to plan->lines or plan->details. */
 void plan_add_line(json_t *lines, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
+/* Explains the manual mode, and exits unless the user accepts it. */
+void manual_mode_confirm(struct operation *op);
+
 /* ---- for steps (runner.c) ---- */
 
 /* Returns true, with op->failure, if a step that waits should give up for the user. */

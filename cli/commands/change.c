@@ -90,23 +90,6 @@ enum cli_exit confirm_prompt(struct cli *cli, const char *option, const char *qu
 	return cli_report_error(cli, CLI_FAILED, "NotConfirmed", "nothing was changed");
 }
 
-void confirm_manual_mode(struct cli *cli, const struct cli_args *args)
-{
-	if (cli_has_option(args, "manual-mode"))
-		return;
-	fputs("Two machines alone cannot tell a dead peer from a broken network. For automatic\n"
-	      "failover, set up one of these first:\n"
-	      "  - fencing through the BMCs or the hypervisor\n"
-	      "  - a witness: 'holdfast node add' here, and 'holdfast join --witness' on a third\n"
-	      "    machine, which can be small\n"
-	      "  - a quorum disk on shared storage\n"
-	      "Otherwise use the manual mode. Moves, reboots, failures of a service and the loss\n"
-	      "of the standby stay automatic. If the owner fails, all groups stay down, including\n"
-	      "plain floating IPs, until you confirm that it is off. See holdfast-two-nodes(7).\n",
-	      cli->err);
-	confirm_prompt(cli, "--manual-mode", "Use the manual mode");
-}
-
 enum cli_exit confirm_unless_yes(struct cli *cli, const struct cli_args *args, const char *format,
 				 ...)
 {

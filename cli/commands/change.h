@@ -54,8 +54,6 @@ enum cli_exit change_execute(struct cli *cli, const struct cli_args *args, json_
  * terminal. Any answer except yes is reported through cli_report_error().
  */
 enum cli_exit confirm_prompt(struct cli *cli, const char *option, const char *question);
-/* Names the ways to automatic failover, and exits unless the user accepts the manual mode. */
-void confirm_manual_mode(struct cli *cli, const struct cli_args *args);
 /* Like confirm_prompt(), but skipped if --yes was given. */
 enum cli_exit confirm_unless_yes(struct cli *cli, const struct cli_args *args, const char *format,
 				 ...) __attribute__((format(printf, 3, 4)));

@@ -208,44 +208,6 @@ enum cli_exit cli_config_show(struct cli *cli, const struct cli_args *)
 
 /* ---- Programmatic configuration edits, and `config export` ---- */
 
-json_t *config_edit_with_tool(struct cli *cli, const char *subcommand, const char *key,
-			      const char *value)
-{
-	char *argv[] = {(char *)TOOL, (char *)(uintptr_t)subcommand, NULL};
-	_cleanup_free_ char *text = config_fetch_text(cli);
-
-	return tool_run_and_parse_json(cli, argv,
-				       json_pack("{s:s, s:s}", "text", text, key, value));
-}
-
-enum cli_exit config_try_apply_text(struct cli *cli, const char *text, bool stop_groups)
-{
-	const char *argv[11] = {"holdfast", "config",	"apply",    "/dev/stdin",
-				"--yes",    "--socket", cli->socket};
-	size_t n = 7;
-	_cleanup_close_ int in = file_create_memfd("holdfast-changed", text, strlen(text));
-	_cleanup_close_ int devnull = cli->json ? open("/dev/null", O_WRONLY | O_CLOEXEC) : -1;
-	int r;
-
-	if (stop_groups)
-		argv[n++] = "--stop-groups";
-	argv[n++] = cli->host ? "--host" : NULL;
-	argv[n] = cli->host;
-	fflush(cli->out);
-	r = in < 0 ? in
-		   : program_run_and_wait((char **)argv, in, devnull < 0 ? STDOUT_FILENO : devnull,
-					  -1);
-	return r < 0 ? CLI_FAILED : (enum cli_exit)r;
-}
-
-void config_apply_text(struct cli *cli, const char *text)
-{
-	enum cli_exit code = config_try_apply_text(cli, text, false);
-
-	if (code != CLI_OK)
-		cli_flush_and_exit(cli, code);
-}
-
 static int write_export_file(const char *path, bool replace, const char *text, size_t n)
 {
 	_cleanup_close_ int fd = -1;

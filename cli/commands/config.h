@@ -13,20 +13,6 @@
 
 /* Returns the active configuration's text, which the caller frees. For errors, see cli/call.h. */
 char *config_fetch_text(struct cli *cli);
-/*
- * Returns an edited copy of the active configuration, without applying it. Runs `holdfast-tool
- * SUBCOMMAND` with the JSON input {"text": configuration, key: value}. The field "text" of the
- * returned reply holds the result.
- */
-json_t *config_edit_with_tool(struct cli *cli, const char *subcommand, const char *key,
-			      const char *value);
-/*
- * Makes `text` the cluster's configuration by running `holdfast config apply`. Every node validates
- * it, and running groups are not stopped.
- */
-void config_apply_text(struct cli *cli, const char *text);
-/* Like config_apply_text(), but returns the exit code, and may stop the groups that change. */
-enum cli_exit config_try_apply_text(struct cli *cli, const char *text, bool stop_groups);
 
 /*
  * Returns an object with the "keys" (include/config_settings.h) that a command such as "monitor

@@ -1,10 +1,9 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The `holdfast volume` commands. Long operations run as jobs, which --wait follows. */
-#include "cli/commands/volume.h"
 
 #include "cli/call.h"
 #include "cli/commands/change.h"
-#include "cli/commands/config.h"
+#include "cli/operation.h"
 #include "cli/text.h"
 #include "cli/tool.h"
 #include "include/status.h"
@@ -31,57 +30,6 @@
 /* After this many polls without progress, print the volume's error message, if any. */
 #define IDLE_POLLS   5
 #define MESSAGE_SIZE 320
-
-/* ---- Configuring where volumes are stored, when the first one is created ---- */
-
-static bool is_in_list(const char *list, const char *name)
-{
-	size_t n = strlen(name);
-
-	for (const char *at = list; (at = strstr(at, name)); at++)
-		if ((at == list || at[-1] == ',') && (!at[n] || at[n] == ','))
-			return true;
-	return false;
-}
-
-/* A name that does not exist must not stay in the configuration. */
-static void check_volume_group(struct cli *cli, const char *location, const char *nodes)
-{
-	_cleanup_free_ char *group = strndup(location, strcspn(location, "/"));
-	const char *pool = strchr(location, '/');
-	const json_t *status = call_get_status(cli), *node;
-	unsigned int asked = 0;
-
-	field_each (node, status, "nodes") {
-		struct cli target = cli_copy_quiet(cli);
-		const char *failure;
-
-		target.host = field_get_string(node, "name");
-		if (!field_get_bool(node, "can_host") ||
-		    (nodes ? !is_in_list(nodes, target.host) : ++asked > 2))
-			continue;
-		failure = field_get_string(
-			json_object_get(call_agent(&target, "StorageCheck",
-						   json_pack("{s:s, s:s*, s:i}", "volume_group",
-							     group, "thin_pool",
-							     pool ? pool + 1 : NULL, "bytes", 0),
-						   ACCEPT_TIMEOUT_US),
-					"output"),
-			"failure");
-		if (*failure)
-			cli_fail_exit(cli, CLI_FAILED, "CheckFailed", "%s: %s", target.host,
-				      failure);
-	}
-}
-
-void volume_configure_storage(struct cli *cli, const char *location)
-{
-	const char *text = field_get_string(
-		config_edit_with_tool(cli, "storage", "storage", location), "text");
-
-	if (*text)
-		config_apply_text(cli, text);
-}
 
 /* ---- Following the progress of a job ---- */
 
@@ -282,19 +230,12 @@ static json_t *split_node_list(const char *names)
 
 enum cli_exit cli_volume_create(struct cli *cli, const struct cli_args *args)
 {
-	const char *nodes = cli_option_value(args, "nodes"),
-		   *storage = cli_option_value(args, "volume-group");
+	const char *nodes = cli_option_value(args, "nodes");
 	json_int_t bytes = parse_size_argument(cli, args->arg[1]);
+	_cleanup_json_ json_t *result = NULL;
 
-	/*
-	 * The tool exits if the cluster has another volume group already. It makes no change if the
-	 * cluster cannot have volumes, which the user must learn before preparing any disk.
-	 */
-	if (storage &&
-	    *field_get_string(config_edit_with_tool(cli, "storage", "storage", storage), "text")) {
-		check_volume_group(cli, storage, nodes);
-		volume_configure_storage(cli, storage);
-	}
+	if (cli_has_option(args, "volume-group"))
+		(void)cli_call_operation(cli, cli->command, args, NULL, &result);
 	return submit_job_wait_if_requested(cli, args, "VolumeCreate",
 					    json_pack("{s:s, s:I, s:b, s:o*}", "name", args->arg[0],
 						      "bytes", bytes, "thin",

@@ -12,13 +12,13 @@
  */
 #include "cli/setup/internal.h"
 
+#include "include/config_editor.h"
 #include "include/config.h"
 #include "include/config_client.h"
 #include "include/config_values.h"
 #include "include/status.h"
 #include "lib/util/address.h"
 #include "lib/util/authority_file.h"
-#include "lib/util/confwrite.h"
 #include "lib/util/file.h"
 #include "lib/util/log.h"
 #include "lib/util/errmsg.h"
@@ -227,31 +227,22 @@ static const char *find_link_address(struct new_node *s, uint8_t k)
 	return NULL;
 }
 
-/* Prints a node's entry for the node list. A witness with its own key gets a new one. */
-static int print_node_entry(struct new_node *s, const struct node_config *node, FILE *out)
+/* Returns a node's entry for the node list. `key` is that of a witness, or NULL. */
+static json_t *make_node_entry(const struct new_node *s, const struct node_config *node,
+			       const char *key)
 {
-	char address[INET6_ADDRSTRLEN], key[WITNESS_KEY_TEXT_SIZE];
+	char address[INET6_ADDRSTRLEN];
+	json_t *links = json_array();
 
-	confwrite_print(out, "{ name = \"%s\"; links = [", node->name);
 	for (uint8_t k = 0; k < s->config->n_links; k++)
-		confwrite_print(out, k ? ", \"%s\"" : " \"%s\"",
-				address_format(&node->link[k], address));
-	(void)fputs(" ];", out);
-	if (node->votes != 1)
-		confwrite_print(out, " votes = %u;", node->votes);
-	if (node->witness)
-		(void)fputs(" witness = true;", out);
-	if (node->keyless) {
-		int r = witness_generate_key(key, s->errmsg);
-
-		if (r < 0)
-			return r;
-		confwrite_print(out, " witness_key = \"%s\";", key);
-		if (node->witness_port != CONFIG_WITNESS_PORT)
-			confwrite_print(out, " witness_port = %u;", node->witness_port);
-	}
-	(void)fputs(" }", out);
-	return 0;
+		(void)json_array_append_new(links,
+					    json_string(address_format(&node->link[k], address)));
+	return json_pack("{s:s, s:o, s:o*, s:o*, s:s*, s:o*}", "name", node->name, "links", links,
+			 "votes", node->votes != 1 ? json_integer(node->votes) : NULL, "witness",
+			 node->witness ? json_true() : NULL, "witness_key", key, "witness_port",
+			 key && node->witness_port != CONFIG_WITNESS_PORT
+				 ? json_integer(node->witness_port)
+				 : NULL);
 }
 
 /* Makes `next` the configuration that the new machine receives and all other nodes apply. */
@@ -292,17 +283,20 @@ static int reject_taken_name(struct new_node *s)
 /* Makes the next configuration from `text`, in which the entry of `node` is added or rewritten. */
 static int set_node_entry(struct new_node *s, const char *text, const struct node_config *node)
 {
-	_cleanup_free_ char *next = NULL, *entry = NULL;
-	size_t size;
-	FILE *out = open_memstream(&entry, &size);
-	int r = out ? print_node_entry(s, node, out) : 0;
+	const struct config_place place = {CONFIG_NODE, node->name, NULL};
+	_cleanup_free_ char *next = strdup(text);
+	char key[WITNESS_KEY_TEXT_SIZE];
+	int r = node->keyless ? witness_generate_key(key, s->errmsg) : 0;
+	json_auto_t *entry = NULL;
 
-	if (!out || fclose(out) != 0)
-		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -ENOMEM, "out of memory");
 	if (r < 0)
 		return r;
-	next = config_text_add_node(text, node->name, entry);
-	return set_next_config(s, next);
+	entry = make_node_entry(s, node, node->keyless ? key : NULL);
+	/* A node that was removed gets its place, and so its ID, back. */
+	r = next && entry ? config_editor_replace(&next, place, json_incref(entry)) : -ENOMEM;
+	if (r == -ENOENT)
+		r = config_editor_add(&next, place, json_incref(entry));
+	return set_next_config(s, r < 0 ? NULL : next);
 }
 
 static int add_node_to_config(struct new_node *s)

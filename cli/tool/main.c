@@ -19,8 +19,7 @@ static const struct {
 } tools[] = {
 	{"check", config_check_main},	      {"check-without-disks", config_check_main},
 	{"diff", config_diff_main},	      {"install", config_install_main},
-	{"simulate", simulate_main},	      {"remove", edit_remove_node_main},
-	{"storage", edit_set_storage_main},   {"report", archive_report_main},
+	{"simulate", simulate_main},	      {"report", archive_report_main},
 	{"backup", archive_backup_main},      {"restore", archive_restore_main},
 	{"fence-agents", fence_agents_main},  {"unit", unit_step_main},
 	{"containers", container_check_main}, {"copy-stamp", timer_copy_stamp_main},

@@ -6,11 +6,6 @@
 
 #include <jansson.h>
 
-struct config;
-#define CONFIG_EDIT_ERRMSG_SIZE 600
-/* Parses a configuration. Returns 0, or -errno with the first error in `errmsg`. */
-int edit_parse_config(const char *text, struct config **ret, char errmsg[CONFIG_EDIT_ERRMSG_SIZE]);
-
 /*
  * The subcommands of holdfast-tool. Each gets its own name as argv[0], and returns an exit code
  * from sysexits.h unless noted otherwise.
@@ -33,19 +28,6 @@ int config_check_main(int argc, char **argv);
  * and prints {"differences": [LINE, ...]}.
  */
 int config_diff_main(int argc, char **argv);
-/*
- * The subcommand `remove` reads {"text": TEXT, "node": NAME} from standard input, and prints
- * {"text": TEXT} with that node removed from the configuration.
- */
-int edit_remove_node_main(int argc, char **argv);
-/* Returns `text` in manual mode (V18), or NULL if that is not valid for it. The caller frees it. */
-char *edit_enable_manual_mode(const char *text);
-/*
- * The subcommand `storage` reads {"text": TEXT, "storage": "GROUP" or "GROUP/POOL"}, and prints the
- * configuration with that LVM volume group as the storage for volumes. The result is "" if the
- * configuration already has this setting or cannot have volumes.
- */
-int edit_set_storage_main(int argc, char **argv);
 /*
  * The subcommand `install FILE [CONFIG]` validates FILE and replaces CONFIG with it, provided that
  * no agent is running.

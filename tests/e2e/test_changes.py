@@ -12,7 +12,8 @@ import pytest
 
 from lib import BIN, VIP, Cluster, process_tree, sh
 from power import PoweredCluster
-from test_member_change import FakeServiceManager, link_statuses, make_supervised_cluster
+from test_member_change import FakeServiceManager, known_node_names, link_statuses
+from test_member_change import make_supervised_cluster
 
 pytestmark = pytest.mark.root
 OTHER = '10.90.0.101'
@@ -284,3 +285,19 @@ def test_interrupted_harmful_change_is_undone(c, victim, record):
     wait_for_end(c, victim)
     assert values(c, 'n1', 'app') == values(c, 'n2', 'app') == before
     assert not c.events('n2', 'operation-failed')
+
+
+@SLOW
+@pytest.mark.parametrize('record', [2, 3, 4])
+def test_interrupted_removal_of_a_node_is_finished(use_cluster, record):
+    c = use_cluster(make_supervised_cluster(4).up())
+    c.wait_stable()
+    c.wait_forwarding()
+    with FakeServiceManager(c):
+        assert interrupt(c, ['node', 'remove', 'n4'], record, 'runner')
+        c.names, c.others = c.names[:3], [*c.others, 'n4']
+        c.wait('the end', lambda: journals(c, 'n2', 'ended'), limit=120)
+        c.wait('three nodes', lambda: all(known_node_names(c, n) == c.names for n in c.names))
+    assert [journal['state'] for journal in journals(c, 'n2', 'ended')] == ['finished']
+    c.wait('n4 to end', lambda: c.agents['n4'].poll() == 78)
+    c.wait_stable()

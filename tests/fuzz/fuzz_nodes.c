@@ -3,6 +3,7 @@
  * Checks that a node can be added to the node list of any configuration text and removed again
  * without other changes.
  */
+#include "include/config_editor.h"
 #include "lib/config/internal.h"
 
 #include <assert.h>
@@ -48,41 +49,40 @@ static void rename_new_node(const char *text)
 }
 
 /* The edits of `service add` and `service remove`. An added entry can always be removed again. */
-static void edit_groups(const char *text)
+static void edit_groups(const char *text, bool is_valid)
 {
-	static const char entry[] =
-		"{ name = \"" NEW_NODE "\"; resources = ( { name = \"r\"; } ); }";
-	_cleanup_free_ char *more = config_text_add_entry(text, NULL, "groups", entry);
-	struct config *config = load_and_compare_nodes(text, NULL);
+	const struct config_place group = {CONFIG_GROUP, NEW_NODE, NULL},
+				  resource = {CONFIG_RESOURCE, "r", NEW_NODE};
+	_cleanup_free_ char *edited = strdup(text);
+	int r = config_editor_add(&edited, group, json_pack("{s:s}", "name", NEW_NODE))
+		?: config_editor_add(&edited, resource, json_pack("{s:s}", "name", "r"))
+		?: config_editor_remove(&edited, resource)
+		?: config_editor_remove(&edited, group);
 
-	for (int nested = 0; more && nested < 2; nested++) {
-		_cleanup_free_ char *less =
-			nested ? config_text_remove_entry(more, NEW_NODE, "resources", "r")
-			       : config_text_remove_entry(more, NULL, "groups", NEW_NODE);
-
-		assert(less || !config);
-	}
-	(void)config_free(config);
+	assert(r == 0 || !is_valid);
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
+	const struct config_place node = {CONFIG_NODE, NEW_NODE, NULL};
 	_cleanup_free_ char *text = strndup((const char *)data, size), *more = NULL, *less = NULL;
 	struct config *config, *grown = NULL, *shrunk = NULL;
-	char entry[] = "{ name = \"" NEW_NODE "\"; links = [ \"203.0.113.77\" ]; }";
+	int r;
 
 	assert(text);
-	edit_groups(text);
 	config = load_and_compare_nodes(text, NULL);
-	more = config_text_add_node(text, NEW_NODE, entry);
-	if (!more) {
-		(void)config_free(config);
-		return 0;
-	}
-	rename_new_node(more);
-	less = config_text_remove_node(more, NEW_NODE);
-	assert(less &&
-	       !strstr(less, "203.0.113.77\" ]; }") == !strstr(text, "203.0.113.77\" ]; }"));
+	edit_groups(text, config);
+	more = strdup(text);
+	r = config_editor_add(&more, node,
+			      json_pack("{s:s, s:[s]}", "name", NEW_NODE, "links", "203.0.113.77"));
+	less = strdup(more);
+	r = r
+		    ?: config_editor_replace(
+			       &less, node,
+			       json_pack("{s:s, s:b}", "name", NEW_NODE, "removed", true));
+	assert(r == 0 || !config);
+	if (r == 0)
+		rename_new_node(more);
 	if (config && config->n_nodes < NODES_MAX && config_find_node_slot(config, NEW_NODE) < 0) {
 		grown = load_and_compare_nodes(more, config);
 		shrunk = load_and_compare_nodes(less, config);

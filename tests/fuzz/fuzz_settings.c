@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * Fuzzes the edits of `holdfast set`. The input is a configuration, an object and assignments, with
- * NUL bytes between them. An edit must be refused with a reason, or give a valid configuration.
+ * NUL bytes between them. Before the object, "!" is the configure role, "+" adds and "-" removes.
+ * An edit must be refused with a reason, or give a valid configuration.
  */
 #include "include/config_settings.h"
 
@@ -32,6 +33,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	if (config_load_text("fuzz", text, &config, &report) < 0)
 		return 0;
 	object = strchr(text, '\0') + 1;
+	change.is_delegated = *object == '!';
+	object += change.is_delegated;
+	change.verb = *object == '+'   ? CONFIG_VERB_ADD
+		      : *object == '-' ? CONFIG_VERB_REMOVE
+				       : CONFIG_VERB_SET;
+	object += change.verb != CONFIG_VERB_SET;
+	change.owner = "web";
 	json_decref(config_settings_describe(config, object, &error));
 	config = config_free(config);
 	change.object = object;

@@ -158,17 +158,6 @@ TEST(rotation_keeps_the_last_snapshot_until_a_new_one_exists, NULL, stop_recorde
 	check_rotation_deletes_only_2001(names);
 }
 
-TEST(node_that_may_run_groups_is_not_removed)
-{
-	static const char *const states[] = {"unreachable", "unknown", "mismatch"};
-
-	EACH (node_state, states) {
-		start_recorder(*node_state, NULL);
-		(void)record("node remove alpha --yes", CLI_FAILED, "may still be running groups");
-		(void)stop_recorder(NULL);
-	}
-}
-
 int main(void)
 {
 	return tests_run(cli_group_setup, cli_group_teardown);

@@ -292,7 +292,7 @@ static enum cli_exit signal_parent_and_pause(struct cli *, const struct cli_args
 
 /*
  * A signal must reach a CLI command that another command has called, such as `config apply` within
- * `node remove`. The test covers nested commands with and without their own signal handling.
+ * `config edit`. The test covers nested commands with and without their own signal handling.
  */
 TEST(signal_reaches_nested_command)
 {

@@ -343,53 +343,6 @@ static int run_config_check(const char *file, const char *how)
 	      " size = \"8MiB\"; nodes = [ \"n1\", \"n2\" ]; } );\n"
 #define VOLUMES(group) "cluster = { name = \"demo\"; };\n" WITH_VOLUME(group)
 
-#define DELETED "deleted = \"2026-01-01T00:00:00Z\"; "
-#define PURGED	"purged = \"2026-01-01T00:00:00Z\"; "
-
-/*
- * Returns the reply to `node remove` for n2, which has a replica of "db". `state` holds additional
- * keys of that volume.
- */
-static json_t *remove_n2(const char *state)
-{
-	static const char text[] =
-		"cluster = { name = \"demo\"; arbiter = \"10.0.0.254\"; };\n" WITH_VOLUME("vg0");
-	const char *end = strrchr(text, '}');
-	json_t *json = json_pack("{s:o, s:s}", "text",
-				 json_sprintf("%.*s%s%s", (int)(end - text), text, state, end),
-				 "node", "n2");
-	int out = dup(STDOUT_FILENO), r;
-
-	assert_int_equal(json_dump_file(json, path, 0), 0);
-	json_decref(json);
-	fflush(NULL);
-	assert_non_null(freopen(path, "r", stdin));
-	assert_non_null(freopen(out_path, "w", stdout));
-	r = edit_remove_node_main(1, NULL);
-	assert_true(dup2(out, STDOUT_FILENO) >= 0);
-	close(out);
-	assert_int_equal(r, EX_OK);
-	return json_load_file(out_path, 0, NULL);
-}
-
-TEST(node_with_replica_cannot_be_removed)
-{
-	json_t *reply = remove_n2(DELETED);
-	const char *text =
-		json_string_value(json_object_get(json_object_get(reply, "error"), "message"));
-
-	assert_non_null(strstr(text, "n2 has a replica of volume db"));
-	json_decref(reply);
-	reply = remove_n2(DELETED PURGED);
-	text = json_string_value(json_object_get(reply, "text"));
-	if (!text)
-		fail_msg("%s", json_dumps(reply, 0));
-	assert_null(strstr(text, "\"db\""));
-	assert_int_equal(json_integer_value(json_array_get(json_object_get(reply, "purged"), 0)),
-			 7);
-	json_decref(reply);
-}
-
 TEST(volume_group_change_is_rejected)
 {
 	static const char *const groups[] = {VOLUMES("nowhere0"), VOLUMES("nowhere1")};

@@ -268,7 +268,8 @@ static manager_validated_fn on_idle_check_done;
 /*
  * Builds a command from the call's parameters and submits it to the core. The `idle` flag means
  * that the command may run only if no other operation is in progress, which the manager checks
- * first. It also notes who begins a maintenance mode. `checked` is the manager's reply, or NULL if it has not been asked yet.
+ * first. It also notes who begins a maintenance mode. `checked` is the manager's reply, or NULL if
+ * it has not been asked yet.
  */
 static void parse_and_submit_command(struct api *api, struct varlink_call *call, json_t *parameters,
 				     const struct manager_msg *checked)

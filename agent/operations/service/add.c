@@ -225,22 +225,7 @@ static void offer_protection(struct service *s)
 /* Continues as if the manual mode were on. It is turned on only after all checks and questions. */
 static void assume_manual_mode(struct service *s)
 {
-	static const char *const advice[] = {
-		"Two machines alone cannot tell a dead peer from a broken network. For automatic",
-		"failover, set up one of these first:",
-		"  - fencing through the BMCs or the hypervisor",
-		"  - a witness: 'holdfast node add' here, and 'holdfast join --witness' on a third",
-		"    machine, which can be small",
-		"  - a quorum disk on shared storage",
-		"Otherwise use the manual mode. Moves, reboots, failures of a service and the loss",
-		"of the standby stay automatic. If the owner fails, all groups stay down,",
-		"including plain floating IPs, until you confirm that it is off.",
-		"See holdfast-two-nodes(7).",
-		NULL};
-
-	for (const char *const *line = advice; *line && !s->request.manual_mode; line++)
-		service_warn(s, "%s", *line);
-	operation_ask(s->op, "manual-mode", "Use the manual mode");
+	manual_mode_confirm(s->op);
 	s->enters_manual_mode = true;
 	s->request.text = s->draft.text;
 	service_redraft(s);

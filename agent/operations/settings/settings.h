@@ -14,6 +14,11 @@ planner_fn plan_keys;
 planner_fn plan_address_add, plan_address_remove, plan_notify;
 planner_fn plan_config_apply, plan_config_revert;
 
+/* ---- node.c, storage.c ---- */
+
+planner_fn plan_node_remove, plan_storage;
+extern const struct step_type step_forget_volumes, step_stop_node, step_remove_node;
+
 /* ---- change.c ---- */
 
 /* A change from op->config to `next`. Their groups are matched by name. */
