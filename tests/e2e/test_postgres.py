@@ -40,7 +40,7 @@ def test_postgres_create_and_switchover(use_cluster):
     )
     check(
         refused.returncode
-        and 'will be restarted as the primary' in refused.stderr
+        and 'will be restarted as the primary' in refused.stdout
         and not c.status('n1')['databases'],
         refused.stderr,
     )

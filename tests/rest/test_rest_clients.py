@@ -324,6 +324,7 @@ def test_slow_clients_time_out(r):
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures('three_nodes')
 def test_short_soak(r):
     """A short version of `make soak T=rest`."""
     report(load.soak(r, 4000))
