@@ -139,7 +139,7 @@ check-apps: $(PROGRAMS) ## `service add` with Debian's server packages: make che
 	$(needs) check
 	$(Q)BUILD=$(B) /usr/bin/python3 tests/e2e/stock.py
 	$(call pytest,-n $(JOBS) -m apps tests/e2e)
-DEMO := $(addprefix $(B)/bin/,holdfastd holdfast-work holdfast-once holdfast-manager holdfast holdfast-channel holdfast-tcp holdfast-tool $(if $(filter 1,$(KEEP)),holdfast-rest))
+DEMO := $(addprefix $(B)/bin/,holdfastd holdfast-work holdfast-once holdfast-manager holdfast holdfast-channel holdfast-tcp holdfast-tool holdfast-operation $(if $(filter 1,$(KEEP)),holdfast-rest))
 demo: ##! show a failover in a cluster on this machine; KEEP=1 leaves the cluster running
 	$(needs) demo
 	+$(Q)tests/build $(DEMO)

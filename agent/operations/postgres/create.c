@@ -582,7 +582,7 @@ void plan_postgres_create(struct operation *op, struct plan *plan)
 				 name);
 	/* The administrator may have repeated the command on a node that does not have the data. */
 	if (!field_get_bool(database, "created")) {
-		plan_add_line(plan->lines,
+		operation_say(op, OPERATION_NOTICE,
 			      "Database %s will use the data on %s. On the other nodes, the data "
 			      "directory is renamed, and replaced by a base backup.",
 			      name, self);
