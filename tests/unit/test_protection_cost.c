@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Tests what the plan of a configuration change says about the cost of a new protection. */
-#include "cli/tool/tools.h"
+#include "agent/operations/cost.h"
 
 #include "include/config.h"
 #include "tests/unit/support.h"

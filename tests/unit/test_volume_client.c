@@ -130,8 +130,9 @@ static int setup(void **state)
 	(void)strcpy(f->config.nodes[2].name, "n3");
 	(void)strcpy(f->config.cluster_name, "c");
 	f->config.run_directory = (char *)(uintptr_t) "/run/x";
-	f->config.storage = (struct storage_config){(char *)(uintptr_t) "vg0",
-						    (char *)(uintptr_t) "pool", 1, 1};
+	f->config.storage = (struct storage_config){.volume_group = (char *)(uintptr_t) "vg0",
+						    .thin_pool = (char *)(uintptr_t) "pool",
+						    .link = 1};
 	f->config.volumes[0] = make_volume_config("elsewhere", 1);
 	f->config.volumes[0].nodes[1] = 2;
 	f->config.volumes[1] = make_volume_config("db", 3);
