@@ -42,8 +42,7 @@
 const struct cli_option cli_common_options[] = {
 	{"host", 'H', "NODE", "send the command to another node (name or address)"},
 	{"json", 0, NULL, "print JSON"},
-	{"socket", 0, "PATH",
-	 "socket of holdfastd (default: $HOLDFAST_SOCKET or " VARLINK_SOCKET_PATH ")"},
+	{"socket", 0, "PATH", "socket of holdfastd (also set by $HOLDFAST_SOCKET)"},
 	{"no-color", 0, NULL, "do not use colors (also set by $NO_COLOR)"},
 	{"help", 'h', NULL, "show this help"},
 	{"version", 'V', NULL, "print the version"},
@@ -628,9 +627,8 @@ const struct cli_command cli_commands[] = {
 	 "The group starts on the same node if possible. The restart continues if you interrupt "
 	 "the command or lose your connection.",
 	 restart_options, cli_restart, CHANGE("GroupRestart", "group", "group")},
-	{"group move", "GROUP [NODE]", 1, 2,
-	 "move a group to NODE, or to a node that the cluster selects", ACCEPTED, move_options,
-	 cli_run_change_command, CHANGE("GroupMove", "group", "group")},
+	{"group move", "GROUP [NODE]", 1, 2, "move a group to NODE, or to the next best node",
+	 ACCEPTED, move_options, cli_run_change_command, CHANGE("GroupMove", "group", "group")},
 	{"group clear-leak", "GROUP", 1, 1, "trust the isolation of a group again",
 	 "Correct the cause first. The group can then fail over without fencing again.",
 	 wait_options, cli_run_change_command, CHANGE("GroupClearLeak", "group", "group")},
@@ -1000,13 +998,13 @@ const struct cli_command cli_commands[] = {
 	 "Copy the key file to every node. With --rotate, the old key stays valid, so that the "
 	 "nodes can be updated one at a time.",
 	 keygen_options, cli_generate_cluster_key, NULL},
-	{"backup", "[FILE]", 0, 1, "save the configuration, keys and scripts of all nodes",
+	{"backup", "[FILE]", 0, 1, "save all nodes' configuration, keys and scripts",
 	 "The archive contains secrets, but no application data. FILE may be"
 	 " a directory (default: the current one), or - for standard "
 	 "output.\n"
 	 "Exit status: 0 all nodes were saved, 1 a node is missing or the backup failed.",
 	 backup_options, cli_run_archive_tool, NULL},
-	{"restore", "FILE", 1, 1, "rebuild this node from a backup after all nodes were lost",
+	{"restore", "FILE", 1, 1, "rebuild this node after all nodes were lost",
 	 "Run this command on every node before you start holdfastd on any of them. After a "
 	 "restore, no replica is assumed to be in sync. To rebuild one node of a running cluster, "
 	 "use 'holdfast node replace'.",
@@ -1034,7 +1032,7 @@ const struct cli_command cli_commands[] = {
 	 "Exit status: 0 the result is ready to use, 1 it must be completed by hand.",
 	 import_options, cli_import_config, NULL},
 	{"observe", "[FILE...]", 0, CLI_ARGS_MAX,
-	 "observe another cluster manager without changing anything",
+	 "watch another cluster manager, and change nothing",
 	 "Reports when a floating IP was unassigned or active on two nodes, how long each "
 	 "failover took, which health checks do not work, and the configuration that Holdfast "
 	 "would use.\n"

@@ -45,15 +45,15 @@ json_t *handle_get_settings(struct request_context *req)
 	 * Singleton sections, recognized by having no "not found" error, are not looked up by name.
 	 */
 	name = kind->error ? name : NULL;
-	for (size_t i = 0; (object = config_get_object(req->config, kind->section, i)); i++)
-		/*
-		 * `object` can be used as a string, because each object's struct begins with its
-		 * name
-		 */
-		if (!name || strcmp(object, name) == 0)
+	for (size_t i = 0; (object = config_get_object(req->config, kind->section, i)); i++) {
+		/* The struct of each entry of a list begins with its name. */
+		const char *own = kind->error ? object : req->config->cluster_name;
+
+		if (!name || strcmp(own, name) == 0)
 			(void)json_array_append_new(
-				objects, json_pack("{s:s, s:o}", "name", object, "text",
+				objects, json_pack("{s:s, s:o}", "name", own, "text",
 						   config_text_to_json(req, kind, object)));
+	}
 	if (name && json_array_size(objects) == 0)
 		fail_exit_no_such_object(kind->name, name);
 	return json_pack("{s:o}", "objects", objects);

@@ -271,6 +271,8 @@ static int run_pass(struct settings_edit *edit, const char *object, enum edit_pa
 				r = assign_table_key(edit, object, a);
 			continue;
 		}
+		if (edit->is_delegated && shortcut->needs_root)
+			return settings_need_root(edit, "only root may change %s", shortcut->name);
 		if (pass != (shortcut->creates_objects ? PASS_NEW_OBJECTS : PASS_RULES))
 			continue;
 		if (is_outdated)
@@ -521,7 +523,7 @@ static bool describes_delegable_key(const struct config *config,
 	static struct target_list targets;
 
 	if (settings_find_shortcut(object, name))
-		return object->is_service;
+		return object->is_service && !settings_find_shortcut(object, name)->needs_root;
 	list_targets(config, object, &targets);
 	name = select_targets(&targets, name);
 	return targets.n > 0 && settings_find_key(targets.items[0], name)->delegable;

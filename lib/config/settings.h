@@ -133,6 +133,7 @@ struct settings_shortcut {
 	const char *name, *expects, *help;
 	enum config_section section; /* of the objects that have it; CONFIG_GROUP for a service */
 	bool creates_objects; /* It is applied first, so that other keys can refer to them. */
+	bool needs_root;      /* The configure role is not even offered it. */
 	int (*set)(struct settings_edit *edit, const char *value);
 	/* Adds the words of the present value to `ret`, and may fill its buffer. */
 	void (*get)(const struct config *config, const struct settings_object *object,

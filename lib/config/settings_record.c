@@ -54,5 +54,6 @@ const struct settings_shortcut settings_record_key = {
 	.section = CONFIG_GROUP,
 	.expects = "a name",
 	.help = "The name of the service, which each of its parts records.",
+	.needs_root = true,
 	.set = set_record,
 	.get = get_record};

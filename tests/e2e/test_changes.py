@@ -177,6 +177,8 @@ def test_history_tells_who_changed_what_and_revives_no_token(c):
     c.cli('n1', 'set', 'web', 'restarts=4', 'comment=away')
     c.cli('n1', 'token', 'revoke', 'old')
     c.boot('n2')
+    c.wait_members('n2', ['n1', 'n2', 'n3'])
+    c.wait('the missed change', lambda: values(c, 'n2', 'web')['comment'] == 'away')
     c.wait_agreed()
     c.wait_forwarding()
     commands = [version['command'] for version in log(c, 'n2')]

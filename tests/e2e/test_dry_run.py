@@ -19,7 +19,7 @@ def write_proposal(c, comment, node='n1'):
 
 def read_config_files(c):
     paths = [*Path(c.dir).glob('n?/conf*'), *Path(c.dir).glob('n?/state/config.*')]
-    return {path: path.read_bytes() for path in paths}
+    return {path: path.read_bytes() for path in paths if path.is_file()}
 
 
 def apply_offline(c, node, *options):

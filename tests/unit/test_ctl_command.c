@@ -5,6 +5,7 @@
  * command is complete.
  */
 #include "agent/manager/command_result.h"
+#include "agent/manager/history.h"
 #include "tests/unit/api_fakes.h"
 
 static struct core_group_info *const web = &fake_core.group[WEB];
@@ -59,10 +60,17 @@ FAKE(void, manager_validate_call)
 {
 	int end = setjmp(fake_manager.end);
 
+	q.parameters = parameters;
 	if (end == 0)
 		run_manager_request(caller, asking, handle_idle_check);
 	else if (end == HANDED_BACK)
 		go_on(&api, caller, parameters, &fake_manager.checked);
+}
+
+FAKE(const char *, events_describe_failed_start)
+(const struct event_ring *, const char *, char *, size_t)
+{
+	return "the cause";
 }
 
 FAKE(void, agent_conn_return_validated)(struct manager_msg word)
@@ -538,7 +546,7 @@ API_TEST(progress_of_online_group)
 	EXPECT_PROGRESS(GROUP_MOVE, ANY, FAILED,
 			"did not start on another node and is online on n1 again");
 	web->failed_on = node_bit(1);
-	EXPECT_PROGRESS(GROUP_START, 1, FAILED, "web failed on n2 and is online on n1");
+	EXPECT_PROGRESS(GROUP_START, 1, FAILED, "web failed on n2 and is online on n1: the cause");
 	EXPECT_PROGRESS(RESOURCE_START, 1, FAILED, "fip1 is online on n1");
 	fake_core.self.quorate = false;
 	EXPECT_PROGRESS(GROUP_START, ANY, RUNNING, "waiting: node n1 has no quorum");
