@@ -111,7 +111,8 @@ void operation_ask(struct operation *op, const char *option, const char *questio
 	if (field_get_bool(answer, "yes"))
 		return;
 	/* The client has reported the refusal. */
-	commit_release();
+	if (op->release)
+		op->release();
 	_exit(OPERATION_FAILED);
 }
 
@@ -139,7 +140,8 @@ void operation_exit(struct operation *op)
 {
 	int code = op->failure ? (int)field_get_int(op->failure, "exit") : OPERATION_OK;
 
-	commit_release();
+	if (op->release)
+		op->release();
 	if (op->failure && *field_get_string(op->failure, "name"))
 		operation_send(op, OPERATION_ERROR, op->failure);
 	/* A failure without a name has been explained already, and still has a result. */

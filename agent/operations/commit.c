@@ -127,6 +127,7 @@ static int begin(struct operation *op, const struct commit *commit, bool reserve
 		.text = operation_require(config_replace_managed_part(commit->text, commit->text)),
 		.leave_running = commit->leave_running,
 		.may_discard_missed = commit->force};
+	op->release = commit_release;
 	is_prepared = reserves;
 	return reserves ? config_txn_prepare(&transaction) : config_txn_check(&transaction);
 }
@@ -342,8 +343,7 @@ const struct step_type step_commit = {.name = "commit", .run = run_commit, .undo
 static bool can_reserve(const struct operation *op, const struct plan *plan)
 {
 	for (size_t i = 0; i < json_array_size(plan->steps); i++)
-		if (catalog_find_step(field_get_string(json_array_get(plan->steps, i), "type"))
-			    ->run)
+		if (runner_find_step(field_get_string(json_array_get(plan->steps, i), "type"))->run)
 			return false;
 	return !operation_has_option(op, "dry-run");
 }

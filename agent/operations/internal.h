@@ -62,6 +62,9 @@ bool journal_read(struct operation *op, const json_t *record);
 
 /* ---- runner.c ---- */
 
+/* The program sets it, so that the runner depends on no planner. */
+extern typeof(catalog_find_step) *runner_find_step;
+
 /* Shows the plan, has it confirmed, and runs it. */
 _Noreturn void runner_start(struct operation *op, const struct plan *plan);
 /* Takes over the operation of a stored journal. */

@@ -30,6 +30,7 @@ int main(int argc, char **argv)
 	static struct operation op;
 	char id[JOURNAL_ID_LENGTH + 1];
 
+	runner_find_step = catalog_find_step;
 	if (file_ensure_stdio_open() < 0)
 		return EX_OSERR;
 	if (argc == 4 && strcmp(argv[1], "watch") == 0 && fgets(id, sizeof id, stdin))

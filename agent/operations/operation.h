@@ -34,6 +34,8 @@ struct operation {
 	json_t *result;	 /* what --json prints */
 	json_t *failure; /* the message OPERATION_ERROR for the latest failure, or NULL */
 	struct journal *journal; /* NULL before the first step */
+	void (*release)(
+		void); /* Frees the nodes that are reserved, before the exit. May be NULL. */
 };
 
 /* Returns `memory`, or exits if it is NULL. */

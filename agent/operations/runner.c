@@ -11,11 +11,13 @@
 /* An operation that kills each of its runners is given up. */
 #define TERM_MAX 5
 
+typeof(catalog_find_step) *runner_find_step;
+
 const struct step_type step_no_return = {.name = "no-return", .is_final = true};
 
 void plan_add_step(struct plan *plan, const struct step_type *type, json_t *arguments)
 {
-	assert(catalog_find_step(type->name) == type);
+	assert(runner_find_step(type->name) == type);
 	(void)json_array_append_new(plan->steps,
 				    operation_require(json_pack("{s:s, s:o*}", "type", type->name,
 								"arguments", arguments)));
@@ -52,7 +54,7 @@ static void catch_signals(void)
 /* Returns NULL for a step that only a later version knows. */
 static const struct step_type *get_type(const struct journal *j, size_t position)
 {
-	return catalog_find_step(field_get_string(json_array_get(j->steps, position), "type"));
+	return runner_find_step(field_get_string(json_array_get(j->steps, position), "type"));
 }
 
 static const json_t *get_arguments(const struct journal *j)

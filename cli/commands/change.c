@@ -408,9 +408,10 @@ enum cli_exit cli_set_maintenance_mode(struct cli *cli, const struct cli_args *a
 	scoped.arg[0] = node ?: group;
 	scoped.userdata = &change;
 	call_redirect_to_member(cli, cli->err);
-	return change_execute(
-		cli, &scoped,
-		cli_find_option(args->options, "--for") ? describe_maintenance(cli, args) : NULL);
+	return change_execute(cli, &scoped,
+			      strcmp(args->userdata, "MaintenanceOn") == 0
+				      ? describe_maintenance(cli, args)
+				      : NULL);
 }
 
 /* ---- `holdfast timeouts`: a temporary multiplier for all timeouts ---- */

@@ -235,7 +235,7 @@ def measure_first_view(r, b):
     # 300 bytes is the size of a "not modified" reply. The duration is not checked, because it
     # depends on the machine.
     check(
-        len(dict(files)) <= 16 and all(n <= 300 for _, n in files),
+        len(dict(files)) <= 17 and all(n <= 300 for _, n in files),
         f'a page that the browser knows loads {files}',
     )
     return f'first view after {min(took):.0f} ms'

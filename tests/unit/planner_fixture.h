@@ -147,14 +147,12 @@ static inline bool run_planned_commit(struct operation *op, const json_t *)
 	return __wrap_commit_apply(op, (struct commit){.text = planned_text, .base = op->text});
 }
 
-__typeof__(catalog_find_step) __real_catalog_find_step;
-
-FAKE(const struct step_type *, catalog_find_step)(const char *name)
+static inline const struct step_type *find_step(const char *name)
 {
 	static const struct step_type commit = {"commit", run_planned_commit,
 						.undo = __wrap_commit_undo};
 
-	return strcmp(name, "commit") == 0 ? &commit : __real_catalog_find_step(name);
+	return strcmp(name, "commit") == 0 ? &commit : catalog_find_step(name);
 }
 
 /* ---- the client ---- */
@@ -220,6 +218,7 @@ static inline int run_planner(planner_fn *planner, const char *line, const char 
 	if (child != 0)
 		return collect_messages(child, fd, ret_messages);
 	(void)dup2(fd, STDIN_FILENO);
+	runner_find_step = find_step;
 	op = parse_request(line);
 	if (!planner) {
 		op.journal = &journal;

@@ -644,30 +644,6 @@ void service_print_migration(const struct service *s, json_t *out)
 	plan_add_line(out, "The service will be stopped for the last pass of the copy.");
 }
 
-void service_describe_migration(const struct service *s, json_t *result)
-{
-	const struct migration *m = s->migration;
-	json_t *volumes = json_array(), *directories = json_array();
-
-	each_item (volume, s->volumes)
-		if (volume->notes.complete && *volume->notes.directory)
-			(void)json_array_append_new(volumes, json_pack("{s:s, s:s}", "volume",
-								       volume->name, "directory",
-								       volume->notes.directory));
-	for (size_t i = 0; m && i < m->n_directories; i++) {
-		const char *path = m->directories[i].path;
-
-		strings_append(directories, path);
-		if (service_is_volume(m->device))
-			(void)json_array_append_new(volumes,
-						    json_pack("{s:s, s:s}", "volume",
-							      m->device + strlen(VOLUME_DEVICES),
-							      "directory", path));
-	}
-	(void)json_object_set_new(result, "volumes", volumes);
-	(void)json_object_set_new(result, "moved_data", directories);
-}
-
 void service_advise_on_storage(const struct service *s)
 {
 	bool must_be_named = false;

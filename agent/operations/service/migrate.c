@@ -25,62 +25,6 @@ static void show_progress(const struct service *s, const char *what, int percent
 
 /* ---- the journal ---- */
 
-struct saved_migration service_save_migration(const struct service *s)
-{
-	const struct migration *m = s->migration;
-	struct saved_migration saved = {.present = m};
-
-	if (!m)
-		return saved;
-	saved.kind = m->kind;
-	saved.device = m->device;
-	saved.mount_point = m->mount_point;
-	saved.volume = m->volume;
-	saved.volume_complete = m->volume_complete;
-	saved.source = (json_int_t)m->source;
-	saved.nodes = message_keep(json_array());
-	for (size_t i = 0; i < m->n_nodes; i++)
-		strings_append(saved.nodes, m->nodes[i]);
-	for (const struct data_directory *d = m->directories; d < m->directories + m->n_directories;
-	     d++)
-		list_append(saved.directories, (struct saved_directory){true, d->path, d->attempted,
-									d->guarded, d->complete});
-	return saved;
-}
-
-void service_restore_migration(struct service *s)
-{
-	const struct saved_migration *saved = &s->saved_migration;
-	struct migration *m = saved->present ? operation_require(calloc(1, sizeof *m)) : NULL;
-	const char *node;
-
-	s->migration = m;
-	if (!m)
-		return;
-	m->kind = (enum storage_kind)saved->kind;
-	m->device = saved->device;
-	m->mount_point = *saved->mount_point ? saved->mount_point : NULL;
-	(void)snprintf(m->volume, sizeof m->volume, "%s", saved->volume);
-	m->volume_exists = true;
-	m->volume_complete = saved->volume_complete;
-	m->source = (size_t)saved->source % NODES_MAX;
-	each_string (node, saved->nodes)
-		if (m->n_nodes < NODES_MAX)
-			m->nodes[m->n_nodes++] = node;
-	each_item (d, saved->directories)
-		if (m->n_directories < DIRECTORIES_MAX)
-			m->directories[m->n_directories++] =
-				(struct data_directory){.path = d->path,
-							.attempted = d->attempted,
-							.guarded = d->guarded,
-							.complete = d->complete};
-	each_item (replica, s->request.replicas)
-		if (strcmp(replica->volume, m->volume) != 0)
-			list_append(m->direct_volumes,
-				    (struct service_volume){.name = replica->volume,
-							    .notes.directory = replica->directory});
-}
-
 /* ---- volumes ---- */
 
 static json_t *make_notes(const struct service *s, bool complete)

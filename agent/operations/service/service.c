@@ -1,58 +1,15 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* What all parts of the `service` operations use: their state, drafts, and calls to the nodes. */
+/* What all parts of the `service` operations use: their request, drafts, and calls to the nodes. */
 #include "agent/operations/service/service.h"
 
 #include <unistd.h>
 
-#define LOCK_RETRY_S	   20
 #define RESTART_TIMEOUT_US (300 * USEC_PER_SEC)
 #define STEP_TIMEOUT_US	   (60 * USEC_PER_SEC)
 /* A directory may have millions of files. */
 #define INSPECTION_TIMEOUT_US (600 * USEC_PER_SEC)
 
-/* ---- the state ---- */
-
-struct service *service_of(struct operation *op)
-{
-	static struct service s;
-	json_t *saved = json_object_get(op->notes, "service");
-
-	if (s.op)
-		return &s;
-	*(struct service_state *)&s = message_decode(service_state, json_incref(saved));
-	s.op = op;
-	s.data = message_keep(json_array());
-	s.risks = message_keep(json_array());
-	s.used = message_keep(json_array());
-	s.writable = message_keep(json_array());
-	s.failure = "the process or the node that ran the command has died";
-	service_restore_migration(&s);
-	/*
-	 * The administrator may have repeated the command, whose service an undo would start a
-	 * second time. The next runner begins by checking whether that command has changed the
-	 * configuration.
-	 */
-	if (s.needs_lock && !service_lock_additions(&s)) {
-		(void)sleep(LOCK_RETRY_S);
-		operation_exit(op);
-	}
-	return &s;
-}
-
-void service_save(struct service *s)
-{
-	struct service_state state = *(struct service_state *)s;
-
-	/* The journal must have no secrets, and a URL or a mount option may be one. */
-	state.request.text = state.request.url = state.draft.text = "";
-	state.draft.disks = (struct planned_disk_list){0};
-	state.request.checks = (struct planned_check_list){0};
-	state.request.present = state.draft.present = state.resolved.present = true;
-	state.saved_migration = service_save_migration(s);
-	(void)json_object_set_new(s->op->notes, "service", message_encode(service_state, &state));
-	if (s->op->journal)
-		runner_save_notes(s->op);
-}
+/* ---- the request and the result ---- */
 
 json_t *service_read_units(struct service *s)
 {
@@ -69,6 +26,30 @@ json_t *service_read_units(struct service *s)
 		service_refuse_usage(s, "the name of a systemd unit is missing");
 	s->unit = s->name = strings_get(names, 0);
 	return names;
+}
+
+void service_describe_migration(const struct service *s, json_t *result)
+{
+	const struct migration *m = s->migration;
+	json_t *volumes = json_array(), *directories = json_array();
+
+	each_item (volume, s->volumes)
+		if (volume->notes.complete && *volume->notes.directory)
+			(void)json_array_append_new(volumes, json_pack("{s:s, s:s}", "volume",
+								       volume->name, "directory",
+								       volume->notes.directory));
+	for (size_t i = 0; m && i < m->n_directories; i++) {
+		const char *path = m->directories[i].path;
+
+		strings_append(directories, path);
+		if (service_is_volume(m->device))
+			(void)json_array_append_new(volumes,
+						    json_pack("{s:s, s:s}", "volume",
+							      m->device + strlen(VOLUME_DEVICES),
+							      "directory", path));
+	}
+	(void)json_object_set_new(result, "volumes", volumes);
+	(void)json_object_set_new(result, "moved_data", directories);
 }
 
 void service_set_result(const struct service *s, json_t *fields, bool applied)
