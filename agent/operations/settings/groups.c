@@ -65,6 +65,24 @@ static const char *find_unmoved_group(const struct operation *op, const json_t *
 	return NULL;
 }
 
+/*
+ * A group counts as online until its node has begun to start a new resource. Returns one, or NULL.
+ */
+static const char *find_incomplete_group(const struct operation *op, const json_t *status)
+{
+	const json_t *resource;
+
+	field_each (resource, status, "resources") {
+		const char *group = field_get_string(resource, "group");
+
+		if (field_find_by_name(op->notes, "groups", group) &&
+		    config_find_resource(op->config, field_get_string(resource, "name")) < 0 &&
+		    !field_equals(resource, "status", "Online"))
+			return group;
+	}
+	return NULL;
+}
+
 static bool is_any_group_changing(const json_t *status)
 {
 	const json_t *group;
@@ -86,7 +104,7 @@ static json_t *wait_until_settled(const struct operation *op)
 
 	for (bool has_told = false;; has_told = true) {
 		json_auto_t *status = cluster_get_status(op);
-		const char *name = find_down_group(op, status) ?: find_unmoved_group(op, status);
+		const char *name = find_down_group(op, status) ?: find_unmoved_group(op, status) ?: find_incomplete_group(op, status);
 
 		if (is_any_group_changing(status))
 			active_at = clock_boottime();
