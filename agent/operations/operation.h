@@ -71,7 +71,11 @@ const char *operation_get_cause(const struct operation *op);
 /* Reports op->failure, or else op->result, and exits. Steps return instead, so that undo runs. */
 _Noreturn void operation_exit(struct operation *op);
 /* For planners: operation_fail() and operation_exit(). */
-#define operation_refuse(op, ...) ((void)operation_fail(op, __VA_ARGS__), operation_exit(op))
+#define operation_refuse(op, ...)                      \
+	do {                                           \
+		(void)operation_fail(op, __VA_ARGS__); \
+		operation_exit(op);                    \
+	} while (0)
 
 /* ---- calls to the daemons (cluster.c) ---- */
 
