@@ -53,7 +53,7 @@ static bool catch_up(struct watcher *w, const json_t *status, const json_t *own)
 
 	field_each (node, status, "nodes") {
 		const char *name = field_get_string(node, "name");
-		json_auto_t *reply = NULL, *stored = NULL;
+		json_auto_t *reply = NULL;
 
 		if (field_get_bool(node, "self") || !status_node_runs_daemon(node) ||
 		    (!field_equals(node, "state", "member") && !field_equals(own, "node", name)))
@@ -64,10 +64,10 @@ static bool catch_up(struct watcher *w, const json_t *status, const json_t *own)
 			w->heard_at = clock_boottime();
 		if (!is_newer(field_get_object(reply, "journal"), own))
 			continue;
-		stored = cluster_try(&w->op, NULL, "JournalPut",
-				     json_pack("{s:s, s:O}", "id", w->journal.id, "journal",
-					       json_object_get(reply, "journal")),
-				     OPERATION_CALL_US);
+		json_decref(cluster_try(&w->op, NULL, "JournalPut",
+					json_pack("{s:s, s:O}", "id", w->journal.id, "journal",
+						  json_object_get(reply, "journal")),
+					OPERATION_CALL_US));
 		return true;
 	}
 	return false;

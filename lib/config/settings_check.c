@@ -67,7 +67,7 @@ char *config_describe_check(const struct monitor_config *m)
 
 	if (m->type == MONITOR_HTTP)
 		return config_hide_url_path(m->url);
-	if (m->type == MONITOR_SCRIPT)
+	if (m->type == MONITOR_SCRIPT && m->command)
 		return strdup(m->command[0]);
 	if (m->type != MONITOR_TCP && m->type != MONITOR_UDP)
 		return strdup(config_monitor_type_to_string(m->type));
