@@ -104,8 +104,9 @@ static json_t *wait_until_settled(const struct operation *op)
 
 	for (bool has_told = false;; has_told = true) {
 		json_auto_t *status = cluster_get_status(op);
-		const char *name = find_down_group(op, status) ?: find_unmoved_group(op, status) ?: find_incomplete_group(op, status);
+		const char *name = find_down_group(op, status) ?: find_unmoved_group(op, status);
 
+		name = name ?: find_incomplete_group(op, status);
 		if (is_any_group_changing(status))
 			active_at = clock_boottime();
 		if (!name || ha_time_since(clock_boottime(), active_at) > IDLE_MAX_US)
