@@ -244,6 +244,11 @@ enum event_id {
 	EVENT_CACHE_ASSUMED = 489,  /* It writes files that only look like a cache or a log. */
 	EVENT_WRITES_AT_RISK = 490, /* Settings lose acknowledged writes (G16e). */
 	EVENT_WRITES_AT_RISK_ENDED = 491,
+	EVENT_FILES_PENDING = 492, /* Standbys follow the files of the owner (G16f). */
+	EVENT_FILES_COPIED = 493,
+	EVENT_FILES_IN_STEP = 494,
+	EVENT_FILES_BEHIND = 495,
+	EVENT_FILES_CONFLICT = 496,
 	/* 5xx: commands and configuration */
 	EVENT_REQUEST_RECEIVED = 500,
 	EVENT_REQUEST_ANSWERED = 501,

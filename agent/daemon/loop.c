@@ -88,6 +88,7 @@ static void on_event_published(const struct event_record *record, void *userdata
 	hardware_check_apply_event(&agent->prereqs.hardware, &event);
 	standby_check_apply_event(&agent->prereqs.standby, &event);
 	observer_client_apply_event(&agent->prereqs.observer, &event);
+	follower_client_apply_event(&agent->prereqs.follower, &event);
 	network_apply_event(&agent->network, &event);
 	path_monitor_apply_event(&agent->prereqs.storage, &event);
 	fill_monitor_apply_event(&agent->prereqs.fill, &event);

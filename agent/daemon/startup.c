@@ -567,7 +567,7 @@ static void connect_modules_to_context(struct agent *agent)
 	agent->bpf.ctx = agent->ports.ctx = agent->recovery_hooks.ctx = agent->roles.ctx = ctx;
 	agent->prereqs.ctx = agent->prereqs.scan.ctx = agent->prereqs.conflicts.ctx = ctx;
 	agent->prereqs.standby.ctx = ctx;
-	agent->prereqs.observer.ctx = ctx;
+	agent->prereqs.observer.ctx = agent->prereqs.follower.ctx = ctx;
 	path_monitor_init(&agent->prereqs.storage, ctx, &agent->prereqs.check_at);
 	agent->prereqs.bpf = agent->prereqs.conflicts.bpf = &agent->bpf;
 	agent->watchdog.ctx = agent->power.ctx = agent->event_log.ctx = ctx;
@@ -639,6 +639,7 @@ struct agent *agent_free(struct agent *agent)
 		standby_units_lower_all(&agent->prereqs.standby_units, agent->ctx.config);
 	agent->resources = resources_free(agent->resources);
 	agent->ctx.jobs = proc_jobs_free(agent->ctx.jobs);
+	follower_client_destroy(&agent->prereqs.follower);
 	agent->ctx.worker = proc_jobs_free(agent->ctx.worker);
 	datapath_stop(&agent->bpf);
 	agent->lan = hb_udp_free(agent->lan);

@@ -15,6 +15,7 @@
 #include "include/ipc/etcd.h"
 #include "include/fence.h"
 #include "include/hb_bpf.h"
+#include "include/ipc/follower.h"
 #include "include/ipc/monitor.h"
 #include "include/site_pairs.h"
 #include "include/ipc/volume.h"
@@ -163,6 +164,15 @@ struct standby_difference {
 	char text[EVENT_TEXT_SIZE]; /* "" if this entry is unused */
 };
 #define STANDBY_DIFFERENCES_MAX 64
+
+/* What the nodes have reported about the files that standbys follow (G16f). */
+struct followed_files {
+	struct followed_group {
+		char name[NAME_SIZE];	   /* "" if this entry is unused */
+		uint8_t states[NODES_MAX]; /* enum files_state */
+	} groups[GROUPS_MAX];
+	struct standby_difference reasons[STANDBY_DIFFERENCES_MAX]; /* without a topic */
+};
 
 /* A directory of a node in which a service has stored data that do not move with it (G16d). */
 struct unprotected_data {
@@ -324,6 +334,7 @@ struct status_shm {
 	int64_t database_behind[VOLUMES_MAX]; /* replication lag in bytes; -1: unknown */
 	struct prereq_message prereq_messages[PREREQ_MESSAGES_MAX];
 	struct standby_difference differences[STANDBY_DIFFERENCES_MAX];
+	struct followed_files followed;
 	struct unprotected_data unprotected_data[UNPROTECTED_DATA_MAX];
 	struct fill_level fill_levels[RESOURCES_MAX];
 	char observer_limitation[EVENT_TEXT_SIZE]; /* why this node may not see writes, or "" */

@@ -16,6 +16,14 @@ ENTRY(KEY("compared_paths", directories), PRIV_AT(unit_priv, compared_paths), .l
       MANUAL("They may have the wildcards of glob(7). A link is followed only if root alone "
 	     "controls it. The cluster's disks, /dev, /proc, /run, /sys and /tmp are never "
 	     "compared."))
+MEMBER(uint8_t following)
+ENTRY(KEY("follow_owner", following), PRIV_AT(unit_priv, following), .live = true,
+      .help = "Standbys copy the configuration and the static content from the owner.",
+      MANUAL("`service add` sets it. Without the key, nothing is copied and the status has a "
+	     "note. See holdfast-service(7)."))
+MEMBER(char **content_paths)
+ENTRY(KEY("content_paths", directories), PRIV_AT(unit_priv, content_paths), .live = true,
+      .min = 1, .max = 32, .help = "Further directories with static content, for follow_owner.")
 SHARED(RESOURCE_ISOLATE)
 ENTRY(KEY("best_effort_isolation", bool), AT(resource_config, best_effort_isolation),
       .default_value = "false",
@@ -34,8 +42,7 @@ ENTRY(KEY("local_data", bool), AT(resource_config, local_data), .live = true,
 ENTRY(KEY("local_directories", directories), AT(resource_config, local_directories), .min = 1,
       .max = LOCAL_DIRECTORIES_MAX, .live = true,
       .help = "Directories or files that each node keeps for itself.",
-      MANUAL("Writes there are not reported, and a file there is not compared merely because a "
-	     "command line names it."))
+      MANUAL("Writes there are not reported, and the files are neither compared nor copied."))
 SHARED(RESOURCE_CLONE_KEY)
 SHARED(RESOURCE_VERIFY_STOP)
 SHARED(RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(24), "90s"))

@@ -33,6 +33,8 @@ FIELD(profile, STRINGS, not_data)
 FIELD(profile, STRINGS, caches)
 FIELD(profile, STRINGS, configuration)
 FIELD(profile, STRINGS, not_configuration)
+FIELD(profile, STRINGS, content)
+FIELD(profile, STRINGS, names_host)
 FIELD(profile, STRINGS, packages)
 FIELD(profile, STRINGS, test)
 NESTED(profile, health_check, check)
@@ -154,6 +156,7 @@ END
 /* "describe-version". Version 0.11.0 lacks this step. */
 MESSAGE(capabilities)
 FIELD(capabilities, FLAG, records_services) /* It reads the keys `service` and `service_id`. */
+FIELD(capabilities, FLAG, follows_owner)    /* It reads the key `follow_owner`. */
 END
 
 /* "query-address" */
@@ -416,6 +419,7 @@ FIELD(draft_request, FLAG, read_only_shares)
 FIELD(draft_request, NUMBER, start_limit_us) /* the longest timeouts of the units; 0: unknown */
 FIELD(draft_request, NUMBER, stop_limit_us)
 FIELD(draft_request, FLAG, local_data)
+FIELD(draft_request, FLAG, follow_owner)
 FIELD(draft_request, STRINGS, local_directories)
 /* the directories that move to the storage; NULL unless data move */
 FIELD(draft_request, STRINGS, binds)

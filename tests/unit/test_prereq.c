@@ -76,6 +76,10 @@ FAKE(void, observer_client_update)(struct observer_client *, ha_time)
 {
 }
 
+FAKE(void, follower_client_update)(struct follower_client *, ha_time)
+{
+}
+
 FAKE(void, path_monitor_update)(struct path_monitor *, ha_time)
 {
 }

@@ -448,6 +448,7 @@ void status_shm_write(struct api *api, bool changing)
 	b->events_lost = store_count_lost_events(api->store);
 	memcpy(b->prereq_messages, api->prereqs->messages, sizeof b->prereq_messages);
 	memcpy(b->differences, api->prereqs->standby.differences, sizeof b->differences);
+	b->followed = api->prereqs->follower.all;
 	memcpy(b->unprotected_data, api->prereqs->observer.directories, sizeof b->unprotected_data);
 	fill_monitor_export(&api->prereqs->fill, b->fill_levels);
 	memcpy(b->observer_limitation, api->prereqs->observer.limitation,

@@ -573,6 +573,7 @@ void prereq_check_all(struct prereqs *prereqs)
 	restart_check_start_if_due(&prereqs->restart, now);
 	standby_check_start_if_due(&prereqs->standby, now);
 	observer_client_update(&prereqs->observer, now);
+	follower_client_update(&prereqs->follower, now);
 	standby_units_update(&prereqs->standby_units, prereqs->ctx, now);
 	path_monitor_update(&prereqs->storage, now);
 	fill_monitor_update(&prereqs->fill, now);
@@ -601,6 +602,7 @@ void prereq_replay_events(struct prereqs *prereqs, struct store *store)
 		hardware_check_apply_event(&prereqs->hardware, &event);
 		standby_check_apply_event(&prereqs->standby, &event);
 		observer_client_apply_event(&prereqs->observer, &event);
+		follower_client_apply_event(&prereqs->follower, &event);
 		path_monitor_apply_event(&prereqs->storage, &event);
 		fill_monitor_apply_event(&prereqs->fill, &event);
 	}
@@ -615,6 +617,7 @@ void prereq_reset_for_reload(struct prereqs *prereqs)
 	failed_start_reload(&prereqs->failed_starts, prereqs->ctx->config);
 	standby_check_reload(&prereqs->standby);
 	observer_client_reload(&prereqs->observer);
+	follower_client_reload(&prereqs->follower);
 	standby_units_lower_all(&prereqs->standby_units, prereqs->ctx->config);
 	conflicts_reload(&prereqs->conflicts);
 	path_monitor_reload(&prereqs->storage);

@@ -16,6 +16,7 @@
 #include "agent/daemon/node/restart_check.h"
 #include "agent/daemon/node/standby_check.h"
 #include "agent/daemon/node/standby_units.h"
+#include "agent/daemon/node/follower_client.h"
 #include "agent/daemon/node/hardware_check.h"
 #include "agent/daemon/node/system_disk.h"
 #include "agent/daemon/storage/fill_monitor.h"
@@ -49,6 +50,7 @@ struct prereqs {
 	struct hardware_check hardware;
 	struct standby_check standby;
 	struct observer_client observer;
+	struct follower_client follower;
 	struct standby_units standby_units;
 	struct failed_starts failed_starts;
 	struct path_monitor storage;

@@ -7,6 +7,7 @@
 #include "include/resource_type.h"
 #include "include/status.h"
 #include "include/config_systemd.h"
+#include "lib/util/address.h"
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
 #include "lib/util/program.h"
@@ -33,13 +34,20 @@ static const struct {
 	[STANDBY_RISK] = {"risk", EVENT_WRITES_AT_RISK, EVENT_WRITES_AT_RISK_ENDED},
 };
 
-/* Returns the node on which the group is online, or NODE_NONE. */
-static uint8_t find_owner(const struct daemon_context *ctx, uint16_t group)
+uint8_t standby_check_find_owner(const struct daemon_context *ctx, uint16_t group)
 {
 	struct core_group_info info;
 
 	core_get_group_info(ctx->core, group, clock_boottime(), &info);
 	return info.state == GROUP_ONLINE ? info.current : (uint8_t)NODE_NONE;
+}
+
+node_mask standby_check_get_members(const struct daemon_context *ctx)
+{
+	struct core_self_info info;
+
+	core_get_self_info(ctx->core, clock_boottime(), &info);
+	return info.view.members | node_bit(ctx->self);
 }
 
 static bool is_standby(const struct daemon_context *ctx, uint16_t g)
@@ -61,14 +69,51 @@ static const char *get_service_unit(const struct resource_config *r)
 
 /* ---- the input of a step ---- */
 
-static json_t *describe_resource(const struct daemon_context *ctx, uint16_t index)
+static json_t *list_addresses(const struct node_config *node)
+{
+	json_t *addresses = json_array();
+	char text[INET6_ADDRSTRLEN];
+
+	for (uint8_t i = 0; i < node->n_links; i++)
+		if (*address_format(&node->link[i], text))
+			(void)json_array_append_new(addresses, json_string(text));
+	return addresses;
+}
+
+/* Returns NULL unless the standbys of the resource follow its owner (G16f). */
+static json_t *describe_following(const struct daemon_context *ctx, const struct resource_config *r)
+{
+	const struct group_config *group = &ctx->config->groups[r->group];
+	const node_mask members = standby_check_get_members(ctx);
+	json_t *content, *peers, *addresses;
+
+	if (config_get_following(r) != FOLLOWING_ON)
+		return NULL;
+	content = json_array();
+	peers = json_array();
+	addresses = json_object();
+	for (char *const *path = systemd_get_content_paths(r); path && *path; path++)
+		(void)json_array_append_new(content, json_string(*path));
+	for (uint8_t i = 0; i < group->n_nodes; i++) {
+		const struct node_config *node = &ctx->config->nodes[group->nodes[i]];
+
+		(void)json_object_set_new(addresses, node->name, list_addresses(node));
+		if (group->nodes[i] != ctx->self && members & node_bit(group->nodes[i]))
+			(void)json_array_append_new(peers, json_string(node->name));
+	}
+	return json_pack("{s:s, s:b, s:o, s:o, s:o}", "self", ctx->config->nodes[ctx->self].name,
+			 "is_owner", standby_check_find_owner(ctx, r->group) == ctx->self, "peers",
+			 peers, "addresses", addresses, "content_paths", content);
+}
+
+json_t *standby_check_describe_resource(const struct daemon_context *ctx, uint16_t index)
 {
 	const struct config *config = ctx->config;
 	const struct resource_config *r = &config->resources[index];
 	_cleanup_(config_free_mounts) struct config_mounts *mounts = config_collect_mounts(config);
 	json_auto_t *points = json_array(), *addresses = json_array(), *units = json_array();
 	json_auto_t *compared = json_array(), *local = json_array();
-	uint8_t owner = find_owner(ctx, r->group);
+	uint8_t owner = standby_check_find_owner(ctx, r->group);
 	char text[INET6_ADDRSTRLEN];
 	bool has_storage = false;
 
@@ -92,7 +137,7 @@ static json_t *describe_resource(const struct daemon_context *ctx, uint16_t inde
 	for (char *const *path = systemd_get_compared_paths(r); path && *path; path++)
 		(void)json_array_append_new(compared, json_string(*path));
 	return json_pack(
-		"{s:O, s:O, s:s?, s:s, s:s, s:s, s:s?, s:O, s:O, s:O, s:b, s:b, s:b}",
+		"{s:O, s:O, s:s?, s:s, s:s, s:s, s:s?, s:O, s:O, s:O, s:b, s:b, s:b, s:o*}",
 		"compared_paths", compared, "local_directories", local, "owner",
 		owner == NODE_NONE || owner == ctx->self ? NULL : config->nodes[owner].name,
 		"socket", config->socket_path, "run_directory", config->run_directory,
@@ -100,14 +145,15 @@ static json_t *describe_resource(const struct daemon_context *ctx, uint16_t inde
 		"mount_points", points, "addresses", addresses, "units", units, "clone",
 		r->everywhere, "has_storage", has_storage && !r->everywhere && !r->local_data,
 		"provided",
-		prereq_may_be_provided(config, index) || config->groups[r->group].n_start_after);
+		prereq_may_be_provided(config, index) || config->groups[r->group].n_start_after,
+		"following", describe_following(ctx, r));
 }
 
 json_t *standby_check_describe_unit(const struct daemon_context *ctx, const char *unit)
 {
 	for (uint16_t i = 0; i < ctx->config->n_resources; i++)
 		if (strcmp(get_service_unit(&ctx->config->resources[i]) ?: "/", unit) == 0)
-			return describe_resource(ctx, i);
+			return standby_check_describe_resource(ctx, i);
 	return json_object();
 }
 
@@ -279,9 +325,10 @@ static void start_launcher_check(struct standby_check *check)
 
 static void start_unit_check(struct standby_check *check, uint16_t index)
 {
-	json_auto_t *step = json_pack("{s:s, s:s, s:o}", "step", "summarize-standby", "unit",
-				      get_service_unit(&check->ctx->config->resources[index]),
-				      "context", describe_resource(check->ctx, index));
+	json_auto_t *step =
+		json_pack("{s:s, s:s, s:o}", "step", "summarize-standby", "unit",
+			  get_service_unit(&check->ctx->config->resources[index]), "context",
+			  standby_check_describe_resource(check->ctx, index));
 	_cleanup_free_ char *text = json_dumps(step, JSON_COMPACT);
 	_cleanup_close_ int input = text ? file_create_memfd("input", text, strlen(text)) : -ENOMEM;
 	_cleanup_close_ int output = file_create_memfd("output", "", 0);
@@ -341,7 +388,7 @@ void standby_check_start_if_due(struct standby_check *check, ha_time now)
 		}
 		(void)snprintf(result->resource, sizeof result->resource, "%s", r->name);
 		/* A check must not compete with a failover. */
-		if (find_owner(check->ctx, r->group) == NODE_NONE)
+		if (standby_check_find_owner(check->ctx, r->group) == NODE_NONE)
 			continue;
 		needs_launcher = true;
 		if (get_service_unit(r) && is_due(result, now) &&

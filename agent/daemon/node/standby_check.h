@@ -50,5 +50,10 @@ const char *standby_check_get_failure(const struct standby_check *check, uint16_
  * unit is not a resource. Returns NULL if memory is short.
  */
 json_t *standby_check_describe_unit(const struct daemon_context *ctx, const char *unit);
+json_t *standby_check_describe_resource(const struct daemon_context *ctx, uint16_t index);
+/* Returns the node on which the group is online, or NODE_NONE. */
+uint8_t standby_check_find_owner(const struct daemon_context *ctx, uint16_t group);
+/* Returns the members of the installed view, and this node. */
+node_mask standby_check_get_members(const struct daemon_context *ctx);
 
 #endif

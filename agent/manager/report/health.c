@@ -952,12 +952,28 @@ static void check_return_route(const struct health_group *g, struct health_repor
 static void check_standby_differences(const struct health_input *input,
 				      const struct health_group *g, struct health_report *report)
 {
-	for (uint8_t n = 0; n < input->n_nodes; n++)
-		if (g->difference[n] && input->nodes[n].member && n != g->current)
+	for (uint8_t n = 0; n < input->n_nodes; n++) {
+		const struct health_standby *standby = &g->standbys[n];
+		const char *node = input->nodes[n].name;
+
+		if (!input->nodes[n].member || n == g->current)
+			continue;
+		if (standby->files == STANDBY_CONFLICT)
+			health_add(report, PROBLEM_STANDBY_CONFLICT, g->name,
+				   "group %s has a conflict on the standby %s: %s\n"
+				   "To choose a version: holdfast service check %s",
+				   g->name, node, standby->files_reason, g->name);
+		else if (standby->files == STANDBY_BEHIND)
+			health_add(report, PROBLEM_STANDBY_BEHIND, g->name,
+				   "the standby %s lacks changes of group %s: %s\n"
+				   "Check: holdfast service check %s",
+				   node, g->name, standby->files_reason, g->name);
+		else if (g->difference[n])
 			health_add(report, PROBLEM_STANDBY_DIFFERS, g->name,
 				   "the standby %s differs from the owner of group %s: %s\n"
 				   "Check: holdfast service check %s",
-				   input->nodes[n].name, g->name, g->difference[n], g->name);
+				   node, g->name, g->difference[n], g->name);
+	}
 }
 
 /* A truncated command would name another directory, so the longer remedy must fit. */
