@@ -88,8 +88,9 @@ enum core_event_type {
 
 enum upgrade_phase {
 	UPGRADE_NONE,
-	UPGRADE_RUNNING,     /* The monitors that could recover the resource's group rest. */
-	UPGRADE_NEEDS_START, /* The CORE_EVENT_RESOURCE_LOST that follows is not a failure. */
+	UPGRADE_RUNNING,	/* The monitors that could recover the resource's group rest. */
+	UPGRADE_NEEDS_START,	/* The CORE_EVENT_RESOURCE_LOST that follows is not a failure. */
+	UPGRADE_STOP_REQUESTED, /* Like UPGRADE_RUNNING, after `systemctl stop` (G98a). */
 };
 
 enum storage_access {
@@ -987,6 +988,7 @@ struct core_group_info {
 	/* A resource has failed on `current`, but another service of the group runs (G20a). */
 	bool partly_failed;
 	bool upgrading;	      /* The group is online, but a resource waits for an upgrade (G98). */
+	bool stop_requested;  /* Likewise, but the resource was stopped with systemctl (G98a). */
 	uint16_t failed_part; /* with `partly_failed`: the index of that resource */
 	uint16_t waits_for;   /* another group that this group waits for (G13), or UINT16_MAX */
 	/*

@@ -249,6 +249,9 @@ enum event_id {
 	EVENT_FILES_IN_STEP = 494,
 	EVENT_FILES_BEHIND = 495,
 	EVENT_FILES_CONFLICT = 496,
+	EVENT_UNIT_STOP_REQUESTED = 497, /* A unit was stopped with systemctl (G98a). */
+	EVENT_UNIT_STOP_ENDED = 498,
+	EVENT_UNIT_START_REFUSED = 499, /* The start barrier has refused a start (G39c). */
 	/* 5xx: commands and configuration */
 	EVENT_REQUEST_RECEIVED = 500,
 	EVENT_REQUEST_ANSWERED = 501,

@@ -24,16 +24,17 @@
 /* The circumstances of a start or stop. Programs receive them as environment variables. */
 struct exec_context {
 	const char *group, *resource;
-	const char *user;   /* the user that runs the programs; NULL: root */
-	uint8_t cause;	    /* enum placement_cause of the operation */
-	uint8_t priority;   /* 1-based position of this node in the group's node list */
-	uint16_t ratio;	    /* the timeout ratio */
-	bool stop;	    /* true for a stop, false for a start */
-	bool urgent;	    /* the resource is being stopped because the lease was lost */
-	bool leaving;	    /* the daemon or its node is shutting down */
-	bool wanted_online; /* the group should run somewhere, so a stop is part of a move */
-	bool restart;	    /* the resource failed and is stopped for a local restart */
-	bool hung;	    /* a monitor of the resource has failed by a timeout (G97) */
+	const char *user;    /* the user that runs the programs; NULL: root */
+	uint8_t cause;	     /* enum placement_cause of the operation */
+	uint8_t priority;    /* 1-based position of this node in the group's node list */
+	uint16_t ratio;	     /* the timeout ratio */
+	bool stop;	     /* true for a stop, false for a start */
+	bool urgent;	     /* the resource is being stopped because the lease was lost */
+	bool leaving;	     /* the daemon or its node is shutting down */
+	bool wanted_online;  /* the group should run somewhere, so a stop is part of a move */
+	bool restart;	     /* the resource failed and is stopped for a local restart */
+	bool in_maintenance; /* the group is in maintenance mode */
+	bool hung;	     /* a monitor of the resource has failed by a timeout (G97) */
 	/* Bit mask of the nodes that cannot be using the resource: fenced nodes, and this node. */
 	uint32_t fenced_nodes;
 	uint8_t node;	/* index of this node */
@@ -431,6 +432,8 @@ void resources_stop_all_fips(struct resources *resources);
 
 /* Whether the resource's recovery waits for a package manager that has stopped it (G98). */
 bool resources_is_upgrading(const struct resources *resources, uint16_t index);
+/* Whether the resource's recovery waits because it was stopped with systemctl (G98a). */
+bool resources_honours_stop(const struct resources *resources, uint16_t index);
 /*
  * Drops the queued packets of isolated resources (G99a), and treats their pending stops as stops
  * without a network (G97).

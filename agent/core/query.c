@@ -454,10 +454,14 @@ void core_get_group_info(const struct core *c, uint16_t group, ha_time now,
 	if (a->state != GROUP_ONLINE)
 		return;
 	const struct group *g = &c->groups.entries[group];
-	for (uint16_t k = 0; k < g->n; k++)
-		if (c->peers[holder].resources[g->first + k].state == RESOURCE_STARTING &&
-		    !record_stops_resource(record, k))
-			ret->upgrading = true;
+	for (uint16_t k = 0; k < g->n; k++) {
+		uint8_t state = c->peers[holder].resources[g->first + k].state;
+
+		if (record_stops_resource(record, k))
+			continue;
+		ret->upgrading |= state == RESOURCE_STARTING;
+		ret->stop_requested |= state == RESOURCE_STOPPING;
+	}
 	ret->online_us = is_self(c, holder)
 				 ? ha_time_since(now, a->since)
 				 : ha_time_since(c->peers[holder].header.stamp, a->since) +

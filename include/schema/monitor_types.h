@@ -76,9 +76,9 @@ ENTRY(KEY("port", number16), AT(monitor_config, port), .min = 1, .max = 65535, .
 MEMBER(char *protocol) /* the name of a dialog (lib/util/dialog.h), or NULL */
 ENTRY(KEY("protocol", protocol), AT(monitor_config, protocol),
       .help = "Protocol in which the server is asked, without credentials or TLS.",
-      MANUAL("One of amqp, ftp, http, imap, ldap, mqtt, pop3, redis, smb and smtp. A refusal for "
-	     "lack of credentials is an answer, and so is any HTTP status. It excludes the next "
-	     "three keys."))
+      MANUAL("One of amqp, any, ftp, http, imap, ldap, mqtt, pop3, redis, smb and smtp. A refusal "
+	     "for lack of credentials is an answer, and so is any HTTP status. It excludes the "
+	     "next three keys. With any, the check passes when the server greets or closes."))
 MEMBER(char *send)
 ENTRY(KEY("send", request), AT(monitor_config, send),
       .help = "Text to send first, in which %XX is one byte.",

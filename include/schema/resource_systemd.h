@@ -38,7 +38,8 @@ ENTRY(KEY("read_only_shares", bool), AT(resource_config, read_only_shares),
 ENTRY(KEY("local_data", bool), AT(resource_config, local_data), .live = true,
       .default_value = "false",
       .help = "Accepts that each node keeps its own data for this unit.",
-      MANUAL("The status then has a note, and does not report what the group's units write."))
+      MANUAL("The status then has a note. Unless `local_directories` names the data, it does not "
+	     "report what the group's units write."))
 ENTRY(KEY("local_directories", directories), AT(resource_config, local_directories), .min = 1,
       .max = LOCAL_DIRECTORIES_MAX, .live = true,
       .help = "Directories or files that each node keeps for itself.",

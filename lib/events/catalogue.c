@@ -624,6 +624,14 @@ static const struct event_info catalogue[] = {
 	 "{node} cannot follow the files of group {group}{text}"},
 	{EVENT_FILES_CONFLICT, EVENT_WARNING, "files-conflict", {NULL},
 	 "the standby {node} has files of group {group} that conflict with the owner's{text}"},
+	{EVENT_UNIT_STOP_REQUESTED, EVENT_WARNING, "unit-stop-requested", {NULL},
+	 "resource {resource} was stopped on {node} with systemctl, and may stay stopped for five "
+	 "minutes{text}"},
+	{EVENT_UNIT_STOP_ENDED, EVENT_NOTICE, "unit-stop-ended", {NULL},
+	 "the requested stop of resource {resource} on {node} has ended{text}"},
+	{EVENT_UNIT_START_REFUSED, EVENT_NOTICE, "unit-start-refused", {NULL},
+	 "systemd has not started resource {resource} on {node}, because that node is a standby of "
+	 "group {group}{text}"},
 	{EVENT_REQUEST_RECEIVED, EVENT_NOTICE, "request-received",
 	 {"request kind", "request number",
 	  "index of the resource or monitor, timeout multiplier, or configuration hash",

@@ -24,6 +24,9 @@
 #define PROBE_CGROUP "look"
 #define ROLE_CGROUP  "role"
 
+/* What `unit_job` does for a unit that has stopped without Holdfast. */
+enum unit_wait { WAIT_FOR_UPGRADE, WAIT_FOR_CAUSE, WAIT_FOR_ADMINISTRATOR };
+
 /* The operation that the driver of one resource is executing. */
 struct driver_run {
 	uint32_t operation; /* ID of the pending operation; 0: none */
@@ -32,6 +35,7 @@ struct driver_run {
 	uint32_t watch_job;
 	uint32_t recheck_job; /* ID of the job that checks the isolation again; 0: none */
 	uint32_t unit_job;    /* ID of the job that follows a unit's stop or upgrade; 0: none */
+	enum unit_wait wait;  /* with `unit_job`, unless `stop` is set */
 	bool lost_in_upgrade; /* the unit was found stopped while `unit_job` ran */
 	bool ended_by_itself; /* with an upgrade's `unit_job`: no job of systemd stopped the unit */
 	bool stop;
@@ -261,13 +265,14 @@ char *resources_find_bus_variable(void);
 /* ---- unit_follow.c (G97, G98) ---- */
 /* Watches the progress of the stop that has just begun, if the unit is hung or blocked. */
 void unit_follow_stop(struct resources *r, uint16_t index, bool hung);
-/* Returns true if the loss of the resource is not reported now, because it is being upgraded. */
+/* Returns true if the loss of the resource is not reported now, because a job waits for it. */
 bool unit_follow_defer_loss(struct resources *r, uint16_t index);
 /*
- * Handles the end of the job that waits for an upgrade. Returns the index of the resource if its
- * state must now be reported, or UINT16_MAX.
+ * Handles the end of the job that waits for a stopped unit. Returns the index of the resource if
+ * its state must now be reported, or UINT16_MAX. *ret_text then describes a loss.
  */
-uint16_t unit_follow_end_upgrade(struct resources *r, uint32_t job, const struct proc_result *end);
+uint16_t unit_follow_end_wait(struct resources *r, uint32_t job, const struct proc_result *end,
+			      const char **ret_text);
 void unit_follow_cancel(struct resources *r, uint16_t index);
 
 /* ---- freezer.c (L44) ---- */

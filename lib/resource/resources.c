@@ -217,12 +217,13 @@ static void handle_resource_lost(struct resources *r, uint16_t index, const char
 static void on_upgrade_job_done(uint32_t job, const struct proc_result *end, void *userdata)
 {
 	struct resources *r = userdata;
-	uint16_t i = unit_follow_end_upgrade(r, job, end);
+	const char *text;
+	uint16_t i = unit_follow_end_wait(r, job, end, &text);
 
 	if (i != UINT16_MAX && end->outcome == PROC_EXITED && end->code == UNIT_JOB_RUNS_AGAIN)
 		resources_probe(r, i);
 	else if (i != UINT16_MAX)
-		resources_post_lost(r, i, "it stopped while a package manager was running");
+		resources_post_lost(r, i, text);
 	r->ctx.process_events(r->ctx.userdata);
 }
 
@@ -913,15 +914,16 @@ static void start_probe(struct resources *r, uint16_t index, bool background)
 	resources_resume_process_watch(r, index);
 	if (!resource_has_probe(cmd.config))
 		return;
-	r->runs[index] = (struct driver_run){
-		.operation = operation,
-		.watch_job = r->runs[index].watch_job,
-		.stop_began = r->runs[index].stop_began,
-		.contained = r->runs[index].contained,
-		.unit_job = resources_is_upgrading(r, index) ? r->runs[index].unit_job : 0,
-		.background = background,
-		.polled = r->runs[index].polled,
-		.number = cmd.number};
+	r->runs[index] =
+		(struct driver_run){.operation = operation,
+				    .watch_job = r->runs[index].watch_job,
+				    .stop_began = r->runs[index].stop_began,
+				    .contained = r->runs[index].contained,
+				    .unit_job = r->runs[index].stop ? 0 : r->runs[index].unit_job,
+				    .wait = r->runs[index].wait,
+				    .background = background,
+				    .polled = r->runs[index].polled,
+				    .number = cmd.number};
 	cmd.exclusive = true;
 	cmd.context.cause = CAUSE_RESTART;
 	r->ctx.describe(index, &cmd.context, r->ctx.userdata);

@@ -155,6 +155,8 @@ static int on_job_removed(sd_bus_message *m, void *userdata, sd_bus_error *error
 			(void)snprintf(op->early_result, sizeof op->early_result, "%s", result);
 		}
 	}
+	if (!ours && strcmp(result, "assert") == 0 && systemd->config.refused)
+		systemd->config.refused(unit, systemd->config.userdata);
 	if (!ours && systemd->config.changed)
 		systemd->config.changed(unit, systemd->config.userdata);
 	return 0;

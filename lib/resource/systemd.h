@@ -51,6 +51,8 @@ struct systemd_config {
 	 * may have been missed. May be NULL.
 	 */
 	void (*changed)(const char *unit, void *userdata);
+	/* Called when an assertion has kept a unit from starting outside Holdfast. May be NULL. */
+	void (*refused)(const char *unit, void *userdata);
 	/* Whether the unit is a resource, which is not stopped along with another. May be NULL. */
 	bool (*is_resource)(const char *unit, void *userdata);
 	/* Whether the daemon is shutting down, possibly with its machine. May be NULL. */
@@ -117,6 +119,11 @@ void systemd_unwatch_unit(struct systemd *systemd, uint16_t number);
  * exit or a signal, and has not run since. False if the watch has missed the stop (G98).
  */
 bool systemd_unit_ended_by_itself(const struct systemd *systemd, uint16_t number);
+/*
+ * Whether a job that Holdfast has not caused is stopping the watched unit, or has stopped it
+ * (G98a). Returns true only once for each stop.
+ */
+bool systemd_take_stop_job(struct systemd *systemd, uint16_t number);
 /*
  * Returns the cgroup of an inactive or failed unit if systemd has not released it because processes
  * remain in it, and NULL otherwise. May be called only from the callback `done`.

@@ -40,6 +40,9 @@ struct unit_watch {
 	char failure[24];  /* systemd's result of a failure that is not yet reported, or "" */
 	ha_time failed_at; /* when systemd first signalled `failure` */
 	enum unit_life life;
+	bool is_active; /* The last known ActiveState is "active". */
+	bool has_stop_job; /* Another program's job has stopped the unit, which has not started since. */
+	bool is_stop_taken; /* see systemd_take_stop_job() */
 	struct exit_watch exit;
 };
 
@@ -162,6 +165,10 @@ static int on_active_state_reply(sd_bus_message *m, void *userdata, sd_bus_error
 	exit_watch_update(&watch->exit);
 	if (systemd_has_pending_operation(systemd, watch->unit))
 		watch->failure[0] = '\0';
+	if (state)
+		watch->is_active = strcmp(state, "active") == 0;
+	if (watch->is_active)
+		watch->has_stop_job = watch->is_stop_taken = false;
 	if (state && systemd_is_running(state) && watch->life != LIFE_HAS_JOB)
 		watch->life = LIFE_RUNNING;
 	if (state && systemd_is_running(state) && *watch->failure)
@@ -239,15 +246,40 @@ static void follow_life_cycle(struct unit_watch *watch, const struct unit_change
 		watch->life = change->job ? LIFE_HAS_JOB : LIFE_ENDED_BY_ITSELF;
 }
 
+static bool is_stopping_any_unit(const struct systemd *systemd)
+{
+	for (const struct unit_operation *op = systemd->operations; op; op = op->next)
+		if (op->stop)
+			return true;
+	return false;
+}
+
+/*
+ * A unit that crashes in a reload has a job too, but leaves the state "reloading". Holdfast's own
+ * stop of a failed unit spreads to the units that require it, and is no request either (G98a).
+ */
+static void follow_stop_job(struct unit_watch *watch, const struct unit_change *change)
+{
+	const char *state = change->active_state;
+
+	if (systemd_is_running(state) || strcmp(state, "activating") == 0)
+		watch->has_stop_job = watch->is_stop_taken = false;
+	else if (watch->is_active)
+		watch->has_stop_job = change->job && !is_stopping_any_unit(watch->systemd);
+	watch->is_active = strcmp(state, "active") == 0;
+}
+
 static int on_properties_changed(sd_bus_message *m, void *userdata, sd_bus_error *)
 {
 	struct unit_watch *watch = userdata;
 	struct unit_change change = {0};
 
-	if (!read_unit_change(m, &change))
+	if (!read_unit_change(m, &change)) {
 		watch->life = LIFE_UNKNOWN;
-	else if (change.active_state)
+	} else if (change.active_state) {
 		follow_life_cycle(watch, &change);
+		follow_stop_job(watch, &change);
+	}
 	/* A restart resets the property Result within 100 ms, so a query could come too late. */
 	if (change.result && strcmp(change.result, "success") != 0 &&
 	    !systemd_has_pending_operation(watch->systemd, watch->unit)) {
@@ -255,6 +287,9 @@ static int on_properties_changed(sd_bus_message *m, void *userdata, sd_bus_error
 			watch->failed_at = clock_boottime();
 		(void)snprintf(watch->failure, sizeof watch->failure, "%s", change.result);
 	}
+	/* Some servers exit with an error whenever they are told to stop. */
+	if (watch->has_stop_job)
+		watch->failure[0] = '\0';
 	if (!watch->timer) /* if the timer is running, it will query the state soon */
 		query_active_state(watch);
 	return 0;
@@ -266,6 +301,7 @@ static int subscribe_to_unit(struct unit_watch *watch)
 	int r = sd_bus_path_encode(UNIT_PREFIX, watch->unit, &path);
 
 	watch->life = LIFE_UNKNOWN;
+	watch->is_active = false;
 	watch->signals = sd_bus_slot_unref(watch->signals);
 	watch->call = sd_bus_slot_unref(watch->call);
 	watch->substate_call = sd_bus_slot_unref(watch->substate_call);
@@ -346,6 +382,16 @@ bool systemd_unit_ended_by_itself(const struct systemd *systemd, uint16_t number
 	return false;
 }
 
+bool systemd_take_stop_job(struct systemd *systemd, uint16_t number)
+{
+	for (struct unit_watch *watch = systemd->watches; watch; watch = watch->next)
+		if (watch->number == number && watch->has_stop_job && !watch->is_stop_taken) {
+			watch->is_stop_taken = true;
+			return true;
+		}
+	return false;
+}
+
 void systemd_unwatch_all(struct systemd *systemd)
 {
 	while (systemd->watches)
@@ -357,6 +403,10 @@ void systemd_watch_unit(struct systemd *systemd, uint16_t number, const char *un
 {
 	struct unit_watch *watch = calloc(1, sizeof *watch);
 	bool ended_by_itself = systemd_unit_ended_by_itself(systemd, number);
+	bool had_stop_job = false;
+
+	for (const struct unit_watch *old = systemd->watches; old; old = old->next)
+		had_stop_job |= old->number == number && old->is_stop_taken;
 
 	remove_watch(systemd, number);
 	if (!watch || !(watch->unit = strdup(unit))) {
@@ -378,4 +428,5 @@ void systemd_watch_unit(struct systemd *systemd, uint16_t number, const char *un
 		systemd_schedule_reconnect(systemd);
 	else if (ended_by_itself) /* A probe renews the watch, and must not erase this finding. */
 		watch->life = LIFE_ENDED_BY_ITSELF;
+	watch->has_stop_job = watch->is_stop_taken = had_stop_job;
 }

@@ -4,6 +4,9 @@
 #include "lib/resource/isolation.h"
 #include "lib/resource/systemd.h"
 #include "lib/resource/driver.h"
+#include "include/ipc/start_barrier.h"
+#include "lib/util/clock.h"
+#include "lib/util/log.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -68,6 +71,23 @@ static void on_unit_changed(const char *unit, void *userdata)
 			resources_on_external_change(userdata, i);
 }
 
+/* systemctl only says "Assertion failed". A socket or a dependency may try again and again. */
+static void on_unit_refused(const char *unit, void *userdata)
+{
+	static struct log_ratelimit limit;
+	const struct resource_context *ctx = resources_get_context(userdata);
+	uint16_t index = find_resource_by_unit(ctx->config, unit);
+	char barrier[PATH_MAX];
+	unsigned int suppressed;
+
+	(void)snprintf(barrier, sizeof barrier, "%s/" START_BARRIER_DIRECTORY "/%s",
+		       ctx->config->run_directory, unit);
+	if (index != UINT16_MAX && access(barrier, F_OK) == 0 &&
+	    log_ratelimit(&limit, clock_boottime().us, &suppressed))
+		ctx->log_event(EVENT_UNIT_START_REFUSED, index,
+			       "to restart it on its owner: holdfast group restart", ctx->userdata);
+}
+
 static bool is_unit_a_resource(const char *unit, void *userdata)
 {
 	return find_resource_by_unit(resources_get_context(userdata)->config, unit) != UINT16_MAX;
@@ -93,6 +113,7 @@ static int init_systemd_driver(struct resources *resources, void **ret_state)
 					      .repaired = on_unit_repaired,
 					      .interrupted = on_unit_interrupted,
 					      .changed = on_unit_changed,
+					      .refused = on_unit_refused,
 					      .is_resource = is_unit_a_resource,
 					      .is_leaving = is_daemon_leaving,
 					      .userdata = resources};

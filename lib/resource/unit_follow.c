@@ -12,9 +12,11 @@
 #include "lib/resource/unsent.h"
 #include "lib/util/log.h"
 
-#define UPGRADE_MAX_US	  (600 * USEC_PER_SEC)
-#define DROP_TIMEOUT_US	  (20 * USEC_PER_SEC)
-#define RESUME_TIMEOUT_US (20 * USEC_PER_SEC)
+#define UPGRADE_MAX_US	      (600 * USEC_PER_SEC)
+#define REQUESTED_STOP_MAX_US (300 * USEC_PER_SEC)
+#define JUDGE_TIMEOUT_US      (20 * USEC_PER_SEC)
+#define DROP_TIMEOUT_US	      (20 * USEC_PER_SEC)
+#define RESUME_TIMEOUT_US     (20 * USEC_PER_SEC)
 
 static void start_unit_job(struct resources *r, uint16_t index, int (*entry)(int, char **),
 			   uint64_t timeout_us, proc_done_fn *done)
@@ -208,15 +210,51 @@ static void post_upgrade_phase(struct resources *r, uint16_t index, enum upgrade
 		    r->ctx.userdata);
 }
 
-uint16_t unit_follow_end_upgrade(struct resources *r, uint32_t job, const struct proc_result *end)
+static bool is_waiting(const struct driver_run *run)
+{
+	return run->unit_job && !run->stop;
+}
+
+/* Returns false if the job could not start, so that the stop counts as a failure. */
+static bool honour_stop(struct resources *r, uint16_t index)
+{
+	r->runs[index].wait = WAIT_FOR_ADMINISTRATOR;
+	start_unit_job(r, index, unit_job_await_start, REQUESTED_STOP_MAX_US, r->on_upgraded);
+	if (r->runs[index].unit_job)
+		post_upgrade_phase(r, index, UPGRADE_STOP_REQUESTED);
+	return r->runs[index].unit_job;
+}
+
+static const char *describe_end_of_stop(const struct proc_result *end)
+{
+	if (end->aborted)
+		return "five minutes have passed, so Holdfast starts it";
+	return has_exited_with(end, UNIT_JOB_RUNS_AGAIN) ? "it was started again"
+							 : "it has not started";
+}
+
+uint16_t unit_follow_end_wait(struct resources *r, uint32_t job, const struct proc_result *end,
+			      const char **ret_text)
 {
 	uint16_t i = collect_unit_job(r, job);
 	bool needs_start = has_exited_with(end, UNIT_JOB_NEEDS_START);
 
-	if (i == UINT16_MAX)
-		return i;
+	*ret_text = "it stopped while a package manager was running";
+	if (i == UINT16_MAX || (has_exited_with(end, UNIT_JOB_STOP_REQUESTED) && honour_stop(r, i)))
+		return UINT16_MAX;
 	bool lost = r->runs[i].lost_in_upgrade;
 
+	if (r->runs[i].wait == WAIT_FOR_CAUSE)
+		*ret_text =
+			has_exited_with(end, UNIT_JOB_LOST_DEPENDENCY)
+				? "systemd has stopped it, because a unit that it needs has ended"
+				: "it was stopped, and has not started again";
+	if (r->runs[i].wait == WAIT_FOR_ADMINISTRATOR) {
+		*ret_text = "it was stopped with systemctl, and has not started again";
+		needs_start = end->aborted;
+		r->ctx.log_event(EVENT_UNIT_STOP_ENDED, i, describe_end_of_stop(end),
+				 r->ctx.userdata);
+	}
 	r->runs[i].lost_in_upgrade = false;
 	post_upgrade_phase(r, i, needs_start ? UPGRADE_NEEDS_START : UPGRADE_NONE);
 	return lost || needs_start ? i : UINT16_MAX;
@@ -224,26 +262,33 @@ uint16_t unit_follow_end_upgrade(struct resources *r, uint32_t job, const struct
 
 bool resources_is_upgrading(const struct resources *r, uint16_t index)
 {
-	return r->runs[index].unit_job && !r->runs[index].stop;
+	return is_waiting(&r->runs[index]) && r->runs[index].wait == WAIT_FOR_UPGRADE;
 }
 
-void resources_on_unit_interrupted(struct resources *r, uint16_t index)
+bool resources_honours_stop(const struct resources *r, uint16_t index)
 {
-	const struct resource_config *config = resources_config_at(r, index);
-	struct driver_run *run = &r->runs[index];
+	return is_waiting(&r->runs[index]) && r->runs[index].wait == WAIT_FOR_ADMINISTRATOR;
+}
 
-	/* The address of a clone is better moved to an instance that runs. */
-	if (!config->type->get_unit || config->everywhere || run->stop ||
-	    (run->operation && !(run->operation & OPERATION_PROBE)) ||
-	    !unit_package_manager_runs(r->package_lock_fd) ||
-	    !run_marker_exists(r->marker_dir_fd, config->name))
+/* Maintenance mode leaves the unit alone anyway, and its end must start the unit at once. */
+static void find_cause_of_stop(struct resources *r, uint16_t index)
+{
+	struct exec_context context = {0};
+
+	r->ctx.describe(index, &context, r->ctx.userdata);
+	if (context.in_maintenance || r->runs[index].unit_job)
 		return;
-	const struct systemd *systemd = find_driver_state(r, config->type);
-	bool by_itself = systemd && systemd_unit_ended_by_itself(systemd, run->number);
+	r->runs[index].wait = WAIT_FOR_CAUSE;
+	start_unit_job(r, index, unit_job_judge_stop, JUDGE_TIMEOUT_US, r->on_upgraded);
+}
+
+static void await_upgrade(struct resources *r, uint16_t index, bool by_itself)
+{
+	struct driver_run *run = &r->runs[index];
 	uint32_t previous = run->unit_job;
 
 	/* A job is replaced if the unit has run and ended again between two of its polls. */
-	if (previous && (run->ended_by_itself || !by_itself))
+	if (previous && (run->wait != WAIT_FOR_UPGRADE || run->ended_by_itself || !by_itself))
 		return;
 	start_unit_job(r, index, by_itself ? unit_job_await_own_upgrade : unit_job_await_upgrade,
 		       UPGRADE_MAX_US, r->on_upgraded);
@@ -251,6 +296,7 @@ void resources_on_unit_interrupted(struct resources *r, uint16_t index)
 		run->unit_job = previous;
 		return;
 	}
+	run->wait = WAIT_FOR_UPGRADE;
 	run->ended_by_itself = by_itself;
 	if (previous)
 		proc_job_abort(r->ctx.jobs, previous);
@@ -258,9 +304,29 @@ void resources_on_unit_interrupted(struct resources *r, uint16_t index)
 		post_upgrade_phase(r, index, UPGRADE_RUNNING);
 }
 
+void resources_on_unit_interrupted(struct resources *r, uint16_t index)
+{
+	const struct resource_config *config = resources_config_at(r, index);
+	const struct driver_run *run = &r->runs[index];
+
+	/* The address of a clone is better moved to an instance that runs. */
+	if (!config->type->get_unit || config->everywhere || run->stop ||
+	    (run->operation && !(run->operation & OPERATION_PROBE)) ||
+	    !run_marker_exists(r->marker_dir_fd, config->name))
+		return;
+	struct systemd *systemd = find_driver_state(r, config->type);
+	bool had_stop_job = systemd && systemd_take_stop_job(systemd, run->number);
+
+	if (unit_package_manager_runs(r->package_lock_fd))
+		await_upgrade(r, index,
+			      systemd && systemd_unit_ended_by_itself(systemd, run->number));
+	else if (had_stop_job)
+		find_cause_of_stop(r, index);
+}
+
 bool unit_follow_defer_loss(struct resources *r, uint16_t index)
 {
 	resources_on_unit_interrupted(r, index);
-	r->runs[index].lost_in_upgrade = resources_is_upgrading(r, index);
+	r->runs[index].lost_in_upgrade = is_waiting(&r->runs[index]);
 	return r->runs[index].lost_in_upgrade;
 }

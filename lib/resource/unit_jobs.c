@@ -303,3 +303,105 @@ int unit_job_await_own_upgrade(int, char **argv)
 {
 	return await_upgrade(argv[0], true);
 }
+
+/* ---- stops that an administrator has requested (G98a) ---- */
+
+/* Returns 0 if the unit has never made that change of state, or on an error. */
+static uint64_t get_timestamp(struct unit *u, const char *name)
+{
+	uint64_t us = 0;
+
+	(void)sd_bus_get_property_trivial(u->bus, MANAGER_NAME, u->path, UNIT_INTERFACE, name, NULL,
+					  't', &us);
+	return us;
+}
+
+/* The times at which a unit last became active, and ceased to be. */
+struct last_run {
+	uint64_t began_us, ended_us;
+};
+
+/* An explicit stop ends the dependent unit first, whereas a failure begins with the dependency. */
+static bool has_ended_first(sd_bus *bus, const char *name, struct last_run run, bool must_fail)
+{
+	_cleanup_(unit_close) struct unit other = {.bus = sd_bus_ref(bus)};
+	bool found = sd_bus_path_encode(UNIT_PREFIX, name, &other.path) < 0;
+
+	if (!found) {
+		uint64_t ended_us = get_timestamp(&other, "ActiveExitTimestampMonotonic");
+
+		found = ended_us >= run.began_us && ended_us <= run.ended_us &&
+			(!must_fail || property_is(&other, "ActiveState", "failed") ||
+			 property_is(&other, "SubState", "auto-restart"));
+	}
+	other.bus = sd_bus_unref(other.bus);
+	return found;
+}
+
+static bool has_lost_dependency(struct unit *u)
+{
+	/* An umbrella such as postgresql.service stops before its parts, also on request. */
+	static const struct {
+		const char *property;
+		bool must_fail;
+	} kinds[] = {{"BindsTo", false},
+		     {"StopPropagatedFrom", false},
+		     {"Requires", false},
+		     {"Requisite", false},
+		     {"PartOf", true}};
+	const struct last_run run = {get_timestamp(u, "ActiveEnterTimestampMonotonic"),
+				     get_timestamp(u, "ActiveExitTimestampMonotonic")};
+	bool found = false;
+
+	for (size_t i = 0; i < sizeof kinds / sizeof *kinds; i++) {
+		_cleanup_free_ char **names = NULL;
+
+		(void)sd_bus_get_property_strv(u->bus, MANAGER_NAME, u->path, UNIT_INTERFACE,
+					       kinds[i].property, NULL, &names);
+		for (char **name = names; name && *name; name++) {
+			found = found || has_ended_first(u->bus, *name, run, kinds[i].must_fail);
+			free(*name);
+		}
+	}
+	return found;
+}
+
+/* Returns UNIT_JOB_STOP_REQUESTED for as long as systemd has not tried to start the unit again. */
+static enum unit_job_exit inspect_stopped_unit(struct unit *u)
+{
+	/* In the opposite order, a start between the queries would look like a failed one. */
+	bool was_started = get_timestamp(u, "InactiveExitTimestampMonotonic") >
+			   get_timestamp(u, "ActiveExitTimestampMonotonic");
+	const char *state = get_property(u, UNIT_INTERFACE, "ActiveState");
+
+	if (systemd_is_running(state) || strcmp(state, "activating") == 0)
+		return UNIT_JOB_RUNS_AGAIN;
+	return *state && !was_started ? UNIT_JOB_STOP_REQUESTED : UNIT_JOB_NOTHING;
+}
+
+int unit_job_judge_stop(int, char **argv)
+{
+	_cleanup_(unit_close) struct unit u = {0};
+
+	if (!unit_open(argv[0], &u))
+		return UNIT_JOB_NOTHING;
+	/* A quick restart deserves neither an event nor a change of the status. */
+	(void)usleep(UPGRADE_POLL_US);
+	enum unit_job_exit state = inspect_stopped_unit(&u);
+
+	if (state == UNIT_JOB_STOP_REQUESTED && has_lost_dependency(&u))
+		return UNIT_JOB_LOST_DEPENDENCY;
+	return (int)state;
+}
+
+int unit_job_await_start(int, char **argv)
+{
+	_cleanup_(unit_close) struct unit u = {0};
+	enum unit_job_exit state;
+
+	if (!unit_open(argv[0], &u))
+		return UNIT_JOB_NOTHING;
+	while ((state = inspect_stopped_unit(&u)) == UNIT_JOB_STOP_REQUESTED)
+		(void)usleep(UPGRADE_POLL_US);
+	return (int)state;
+}

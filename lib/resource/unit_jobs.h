@@ -19,6 +19,8 @@ enum unit_job_exit {
 	UNIT_JOB_KILLED_SERVICE,
 	UNIT_JOB_RUNS_AGAIN,
 	UNIT_JOB_NEEDS_START,
+	UNIT_JOB_STOP_REQUESTED,
+	UNIT_JOB_LOST_DEPENDENCY,
 };
 
 /* Kills the stop command of a unit that is idle for 1 s. systemd then sends the stop signal. */
@@ -29,6 +31,10 @@ int unit_job_stop_hung(int argc, char **argv);
 int unit_job_await_upgrade(int argc, char **argv);
 /* The same for a unit that has ended by itself. Only an upgrade of its own package is awaited. */
 int unit_job_await_own_upgrade(int argc, char **argv);
+/* Finds out whether a command or the end of another unit has caused the unit's stop job (G98a). */
+int unit_job_judge_stop(int argc, char **argv);
+/* Waits until systemd begins to start the unit again. */
+int unit_job_await_start(int argc, char **argv);
 /* Whether PACKAGE_LOCK, open as `fd`, is locked. False if `fd` is negative. Never blocks. */
 bool unit_package_manager_runs(int fd);
 

@@ -179,6 +179,7 @@ MESSAGE(check_request)
 FIELD(check_request, TEXT, address) /* the floating IP, without a prefix length */
 NESTED(check_request, health_check, check) /* to try instead of the profile's */
 FIELD(check_request, FLAG, no_trial)
+FIELD(check_request, FLAG, last_resort) /* Try only the check that suits any TCP server. */
 END
 
 MESSAGE(check_report)
@@ -319,6 +320,7 @@ FIELD(copy_job, NUMBER, since) /* for the last pass, when the first began, in se
 FIELD(copy_job, FLAG, format) /* Create the file system first. */
 FIELD(copy_job, FLAG, replace) /* A finished copy is from this attempt, and was never used. */
 FIELD(copy_job, FLAG, discard) /* Delete the copy instead of making one. */
+FIELD(copy_job, FLAG, retire) /* With `discard`: keep a finished copy under another name. */
 /* Copy the mounted directory to the node's own disk. `device` is the directory that receives it. */
 FIELD(copy_job, FLAG, back)
 END
@@ -543,5 +545,6 @@ FIELD(service_state, FLAG, enters_manual_mode)
 FIELD(service_state, FLAG, stopped_group) /* A protected service was stopped to move its data. */
 FIELD(service_state, FLAG, was_configured) /* The cluster has had the new resources. */
 FIELD(service_state, FLAG, was_restarted)
+FIELD(service_state, TEXT, returns_because) /* why the service goes back to its original data */
 NESTED(service_state, saved_migration, saved_migration)
 END

@@ -17,6 +17,11 @@
 const struct dialog_protocol dialog_protocols[] = {
 	/* The protocol header, answered by a method frame on channel 0 (AMQP 0-9-1, 4.2.2). */
 	{"amqp", 5672, false, {.send = "AMQP%00%00%09%01", .expect = "%01%00%00"}},
+	/*
+	 * Only a running server greets, or closes a connection that its client has closed. That
+	 * also holds if it speaks TLS, or has banned the client.
+	 */
+	{"any", 0, false, {.expect = "?", .takes_any_reaction = true}},
 	/* A query for version.bind in class CH, which no resolver forwards (RFC 4892). */
 	{"dns",
 	 53,
@@ -163,6 +168,8 @@ static int read_answer(struct dialog_run *run, int fd)
 	ssize_t n = recv(fd, run->answer + run->n, sizeof run->answer - run->n, 0);
 	int r;
 
+	if (run->dialog.takes_any_reaction && (n == 0 || (n < 0 && errno == ECONNRESET)))
+		return 1;
 	if (n < 0)
 		return errno == EAGAIN || errno == EINTR ? 0 : -errno;
 	run->n += (size_t)n;
@@ -197,6 +204,11 @@ int dialog_continue(struct dialog_run *run, int fd)
 		return read_answer(run, fd);
 	run->phase = DIALOG_READING;
 	r = dialog_get_connect_result(fd);
+	if (run->dialog.takes_any_reaction && (r == -ECONNRESET || r == -EPIPE))
+		return 1;
+	/* This fails only after a reset, which the next read reports. */
+	if (run->dialog.takes_any_reaction && r >= 0)
+		(void)shutdown(fd, SHUT_WR);
 	if (r >= 0)
 		r = send_text(fd, run->dialog.send);
 	return r < 0 ? r : !run->dialog.expect;

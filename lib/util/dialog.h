@@ -26,12 +26,14 @@ struct dialog {
 	/* The beginning of the answer. '?' matches any byte, and '*' any number of bytes. */
 	const char *expect;
 	const char *quit; /* sent after the expected answer, so that the server logs no error */
+	/* Closes the sending side at once. Any answer passes, and so does the server's close. */
+	bool takes_any_reaction;
 };
 
 /* The dialog of a well-known protocol. It needs no credentials and changes nothing. */
 struct dialog_protocol {
 	const char *name;
-	uint16_t port; /* the well-known port */
+	uint16_t port; /* the well-known port, or 0 */
 	bool udp;
 	struct dialog dialog;
 };

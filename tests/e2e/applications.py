@@ -94,6 +94,9 @@ SAMPLE = (
     f"""{CURL} http://{FIP}:9090/api/v1/query -d 'query=timestamp(up{{job="prometheus"}})'"""
     ' -d time=$(cat time$N) | grep value'
 )
+HANDSHAKE = f'timeout 5 openssl s_client </dev/null 2>&1 -connect {FIP}'
+ICINGA = '''sed -i 's/^.*const NodeName.*/const NodeName = "monitor"/' /etc/icinga2/constants.conf
+icinga2 api setup --cn monitor'''
 
 SHOP_IMAGE = r'''
 mkdir -p /etc/containers image/cgi-bin image/data
@@ -345,6 +348,58 @@ APPLICATIONS = {
         f'echo $(($(date +%s) - 2)) >time$N; {SAMPLE} >sample$N',
         ('/var/lib/prometheus',),
     ),
+    'rsync': Application(
+        'rsync',
+        f'rsync --timeout 5 {FIP}::a/$N copy; grep record$N copy',
+        f'echo record$N >file; rsync --timeout 5 --fsync file {FIP}::a/$N',
+        ('/srv/rsync',),
+        'rsync',
+        'install -d -o nobody /srv/rsync\n'
+        r'printf "[a]\npath = /srv/rsync\nread only = no\n" >/etc/rsyncd.conf',
+        units='rsync',
+    ),
+    'apt-cacher-ng': Application(
+        'apt-cacher-ng',
+        f'{CURL} --fail http://{FIP}:3142/acng-report.html',
+        units='apt-cacher-ng',
+    ),
+    # The server bans a client that connects more than 10 times in two minutes.
+    'mumble': Application(
+        'mumble-server',
+        f'{HANDSHAKE}:64738 | grep "BEGIN CERTIFICATE"',
+        data=('/var/lib/mumble-server',),
+        units='mumble-server',
+    ),
+    'icinga2': Application(
+        '--no-install-recommends icinga2',
+        f'{CURL} --insecure https://{FIP}:5665/v1 | grep Unauthorized',
+        data=('/var/lib/icinga2', '/var/spool/icinga2'),
+        settings=ICINGA,
+        server_packages='icinga2-bin icinga2-common',
+        units='icinga2',
+    ),
+    # PAM opens a session for each login.
+    'pure-ftpd': Application(
+        'pure-ftpd',
+        f'{CURL} --user a:word ftp://{FIP}/$N | grep record$N',
+        f'echo record$N | {CURL} --user a:word -T - ftp://{FIP}/$N',
+        settings=LOGIN,
+        units='pure-ftpd',
+        later=('/home/a',),
+    ),
+    # The server renames each mail from one directory of its spool to another, where it stays.
+    'opensmtpd': Application(
+        'opensmtpd',
+        'smtpctl show queue | grep "|$N@a.test|"',
+        f'echo "Subject: a" | {CURL} --crlf smtp://{FIP} --mail-from $N@a.test '
+        '--mail-rcpt a@b.test -T -',
+        ('/var/lib/opensmtpd',),
+        settings=r'printf "listen on 0.0.0.0\naction a relay host 10.0.0.3\n'
+        r'match from any for any action a\n" >/etc/smtpd.conf',
+        read_on_owner=True,
+        units='opensmtpd',
+        later=('/var/spool/smtpd',),
+    ),
     'podman': Application(
         '--no-install-recommends podman runc netavark iptables busybox-static',
         data=('/var/lib/containers/storage/volumes/orders/_data',),
@@ -369,5 +424,13 @@ MEMCACHED = Application(
     client_packages='libmemcached-tools',
     settings="sed -i '/^-l /d' /etc/memcached.conf",
     units='memcached',
-    has_check=False,
 )
+if stock.RELEASE != '12':  # Debian 12 has no package.
+    APPLICATIONS['netatalk'] = Application(
+        'netatalk',
+        # DSIGetStatus, whose reply names the server's type.
+        rf'exec 3<>/dev/tcp/{FIP}/548; {{ printf "\0\3"; head -c 14 /dev/zero; }} >&3'
+        '\ntimeout 5 grep -a Netatalk <&3',
+        data=('/var/lib/netatalk',),
+        units='netatalk',
+    )

@@ -7,6 +7,7 @@ import os
 import re
 import runpy
 import time
+from pathlib import Path
 
 import pytest
 
@@ -30,6 +31,20 @@ FREEZE_REPORTED_S = 30
 WRITE_REPORTED_S = 60
 # A file counts after 10 s, and the observer looks every 5 s.
 WRITE_JUDGED_S = 20
+MUMBLE_CHECKS = 7  # They span the two minutes in which the server counts connections.
+FTP_LOGIN = f"import ftplib; f = ftplib.FTP('{FIP}', 'a', 'word'); input('logged in')"
+SSH = 'ssh -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null'
+PEBBLE = f'''echo {FIP} www.a.test >>/etc/hosts
+openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=n3 -keyout /opt/key -out /opt/certificate
+echo '{{"pebble": {{"listenAddress": ":14000", "httpPort": 80, "tlsPort": 443,
+    "certificate": "/opt/certificate", "privateKey": "/opt/key"}}}}' >/opt/pebble.json
+systemd-run -E PEBBLE_VA_NOSLEEP=1 -E PEBBLE_WFE_NONCEREJECT=0 -E PEBBLE_AUTHZREUSE=0 \\
+    pebble -config /opt/pebble.json'''
+CERTBOT = (
+    '--non-interactive --agree-tos --register-unsafely-without-email --no-verify-ssl '
+    '--server https://n3:14000/dir'
+)
+HOOKS = "--pre-hook 'systemctl stop nginx' --post-hook 'systemctl start nginx'"
 
 
 class Service:
@@ -202,27 +217,29 @@ def trio(use_cluster):
 
 
 def test_enough_applications_have_a_check():
-    assert len(APPLICATIONS) == 27 and sum(app.has_check for app in APPLICATIONS.values()) >= 20
+    """Only a server without a TCP port may lack one."""
+    assert len(APPLICATIONS) >= 33
+    assert {n for n, app in APPLICATIONS.items() if not app.has_check} == {'freeradius', 'kea'}
 
 
 @pytest.mark.parametrize('name', APPLICATIONS)
 def test_application(pair, name):
     c, s, options = pair, Service(pair, name), ''
     s.configure()
+    c.run('n1', f'mkfs.ext4 -q {DISK}')
     if s.app.data:
-        c.run('n1', f'mkfs.ext4 -q {DISK}')
         options = follow_disk_advice(s.expect_data_refusal())
     s.add(options)
     s.write()
     if s.app.later:
         c.wait('a report', lambda: set(s.list_reported()) >= set(s.app.later), WRITE_REPORTED_S)
-        s.follow(s.list_reported().values())
+        s.follow(s.list_reported().values(), '' if s.app.data else f'--disk {DISK}')
     s.move()
     c.wait_healthy()
     assert not s.count_alarms()
 
     s.write()
-    if s.app.data:
+    if s.app.data or s.app.later:
         c.cut_power(s.owner, f'/var/lib/holdfast-data/{s.group}-disk')
     else:
         c.die(s.owner)
@@ -308,6 +325,75 @@ def test_isolation(trio, name):
     assert not s.count_alarms()
     if s.app.has_check:
         s.freeze()
+
+
+def test_login_belongs_to_the_service(trio):
+    s = Service(trio, 'pure-ftpd')
+    s.configure()
+    s.add('--isolate --local-data')
+    client = trio.terminal('n3', f'python3 -c "{FTP_LOGIN}"')
+    client.expect('logged in')
+    trio.run(s.owner, 'grep pure-ftpd.service /proc/$(pgrep -u a pure-ftpd)/cgroup')
+    s.write()
+    trio.wait('a report', lambda: '/home/a' in s.list_reported(), WRITE_REPORTED_S)
+    former, s.records = s.owner, []
+    trio.run(former, f'holdfast service add {s.group} --local-data=/home/a')
+    s.move()
+    trio.run(former, '! pgrep -u a')
+    s.write()
+    assert not trio.events('n3', 'leak-found')
+    trio.die(s.owner)
+    trio.wait_group(former, s.group, current=[former])
+
+
+def test_ssh_stays_available_to_administrators(trio):
+    """The second instance is the one of docs/service.md."""
+    trio.apt_install('openssh-server')
+    output = trio.run('n1', f'holdfast service add sshd --address {FIP}/24 --yes', status=1)
+    assert 'must keep running on every node' in output, output
+
+    guide = Path(TOP, 'docs/service.md').read_text(encoding='utf-8')
+    unit = re.search(r'(?s)## Logins and SSH.*?```ini\n(.*?)```', guide)[1]
+    key = trio.run('n3', 'ssh-keygen -qN "" -t ed25519 -f .ssh/id_ed25519; cat .ssh/*.pub')
+    for node in HOSTS:
+        trio.write(node, '/etc/systemd/system/sftp.service', unit)
+        trio.write(node, '/root/.ssh/authorized_keys', key)
+    trio.run('n1', f'holdfast service add sftp --address {FIP}/24 --yes')
+    trio.run('n1', 'holdfast group move sftp n1 || holdfast status')
+    administrator = trio.terminal('n3', f'{SSH} n1 "echo ready; read; hostname"')
+    administrator.expect('ready')
+    trio.run('n3', f'{SSH} -p 2222 {FIP} cat /proc/self/cgroup | grep sftp.service')
+    trio.run('n1', 'holdfast group move sftp n2')
+    trio.run('n3', f'{SSH} -p 2222 {FIP} hostname | grep n2; {SSH} n1 true')
+    administrator.child.sendline()
+    assert administrator.finish() == 0 and 'n1' in administrator.output
+
+
+def test_certbot_renews_with_hooks(trio):
+    """n3 runs Let's Encrypt's test server, which validates through the floating IP."""
+    s = Service(trio, 'nginx')
+    trio.apt_install('--no-install-recommends certbot', HOSTS)
+    trio.apt_install('pebble', ['n3'])
+    trio.run('n3', PEBBLE)
+    s.add()
+    trio.wait_for(s.owner, 'curl --insecure https://n3:14000/dir')
+    trio.run(s.owner, f'certbot certonly {CERTBOT} --standalone -d www.a.test {HOOKS}')
+    trio.run(s.owner, f'certbot renew {CERTBOT} --force-renewal --no-random-sleep-on-renew')
+    trio.run(s.owner, 'test -e /etc/letsencrypt/archive/www.a.test/cert2.pem')
+    owner = s.owner
+    s.settle()
+    assert s.owner == owner and not s.count_alarms()
+    assert len(trio.events(owner, 'unit-stop-requested')) == 2
+
+
+def test_check_gets_no_ban(trio):
+    s = Service(trio, 'mumble')
+    s.add('--local-data')
+    for _ in range(MUMBLE_CHECKS):
+        s.wait_for_check()
+    trio.run(s.owner, 'grep "New connection" /var/log/mumble-server/*.log')
+    trio.run(s.owner, '! grep "Global ban" /var/log/mumble-server/*.log')
+    assert not s.count_alarms()
 
 
 def test_rsyslog_starts_after_a_reboot_of_the_standby(pair):

@@ -190,3 +190,21 @@ def test_node_without_ebpf_says_so(c):
     for node in HOSTS:
         c.wait_for(node, 'pgrep -f "holdfast-tool [o]bserve"', status=1)
     assert not c.problem('n2', 'writes-unobserved')
+
+
+def test_bare_acceptance_covers_only_the_data_that_were_found(c):
+    """The account also owns the directory beside the queue, from which it may rename files."""
+    directories = '/var/lib/app /var/db/post/incoming /var/db/post/queue'
+    c.prepare('User=shop', f'install -d -o shop {directories}')
+    assert 'Each node keeps its own /var/lib/app.' in c.add('--local-data')
+    c.as_service('echo a >/var/lib/app/a; echo a >/var/db/post/queue/a')
+    c.wait_reported('/var/db/post')
+    assert c.reported() == {'/var/db/post'} and c.problem('n1', 'local-data')
+
+
+def test_writes_of_a_login_session_are_reported(c):
+    """The process leaves the unit's cgroup, as pam_systemd makes it do."""
+    c.prepare(directories='mkdir /srv/uploads')
+    c.add()
+    c.as_service("systemd-run --scope --unit session-c1 sh -c 'echo a >/srv/uploads/a'")
+    c.wait_reported('/srv/uploads')

@@ -25,6 +25,12 @@ signal.signal(signal.SIGUSR1, stall)
 os.chdir("/etc")
 h.HTTPServer(("", 8080), h.SimpleHTTPRequestHandler).serve_forever()
 """
+UNKNOWN_SERVER = """import socketserver as s, sys
+class Handler(s.StreamRequestHandler):
+    def handle(self): self.wfile.write(b"\\1hello"); self.rfile.read()
+s.KINDTCPServer.allow_reuse_address = True
+s.KINDTCPServer(("", int(sys.argv[1])), Handler).serve_forever()
+"""
 
 
 class Hosts(Services):
@@ -234,3 +240,18 @@ def test_busy_host_does_not_lengthen_the_failover_delay(c):
     began, online = (c.events('n1', f'resource-{name}')[-1] for name in ('starting', 'online'))
     assert online['boot_us'] - began['boot_us'] > 1000000, 'the host was not busy'
     assert result['failover_delay_us'] == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    'port, server, has_check',
+    [(7000, 'Threading', True), (50000, 'Threading', True), (0, 'Threading', False)]
+    + [(7000, '', False)],
+    ids=['fixed port', 'fixed high port', 'random port', 'one client at a time'],
+)
+def test_unknown_protocol_gets_a_check_only_if_it_cannot_fail(c, port, server, has_check):
+    c.write_on_hosts('/opt/server', UNKNOWN_SERVER.replace('KIND', server))
+    c.install_unit(f'ExecStart=python3 /opt/server {port}')
+    output = c.run('n1', f'{ADD} --isolate --yes')
+    assert (f'asks 127.0.0.1 on port {port} (any)' in output) == has_check, output
+    assert ('has no health check' in output) != has_check, output

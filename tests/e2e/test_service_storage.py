@@ -200,3 +200,28 @@ def test_profile_asks_for_mount_options(c):
     c.on_hosts('mkdir /var/db; sed -i s/nodev/noexec/ /etc/holdfast/profiles/app.conf')
     output = c.run('n1', 'holdfast service add app --data /var/db --dry-run')
     assert 'needs the mount option noexec' in output and 'option sync' not in output, output
+
+
+def test_move_is_undone_if_the_service_fails_on_the_storage(c):
+    """The start renames a file into the directory, which fails once that is a mount point."""
+    rename = """import os; open('/opt/in/a', 'w'); os.rename('/opt/in/a', '/opt/out/a')"""
+    c.on_hosts('mkdir -p /opt/in /opt/out; hostname >/opt/out/hostname')
+    c.install_unit(f'ExecStartPre=python3 -c "{rename}"\nExecStart={SERVER} 8080 -d /opt/out')
+    c.run('n1', f'{ADD} --yes --local-data; holdfast group move app n2 --wait')
+    before = c.path('n1', CONFIG).read_text()
+    add = f'holdfast service add app --yes --disk {DISK} --from n2 --data'
+    assert 'runs on its original data again' in c.run('n1', f'{add} /opt/out', status=1)
+    c.expect_answer(ADDRESS, 'n2')
+    assert c.path('n1', CONFIG).read_text() == before
+    c.on_hosts('! grep -r ConditionPathIsMountPoint /etc/systemd/system')
+
+    c.run('n1', f'{add} /opt')
+    c.run('n2', f'test -e {TOP}/.holdfast/*out.*/hostname')
+    move(c, 'n1')
+    c.expect_answer(ADDRESS, 'n2')
+
+
+def test_directories_of_a_spool_stay_together(c):
+    c.on_hosts('install -d -o shop /var/spool/post/incoming /var/spool/post/queue')
+    add = f'{ADD} --disk {DISK} --from n1 --data /var/spool/post/queue --dry-run'
+    c.refuses(add, '/var/spool/post will be copied', status=0)

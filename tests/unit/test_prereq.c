@@ -124,6 +124,11 @@ FAKE(bool, resources_is_upgrading)(const struct resources *, uint16_t)
 	return false;
 }
 
+FAKE(bool, resources_honours_stop)(const struct resources *, uint16_t)
+{
+	return false;
+}
+
 /* ---- tests ---- */
 
 static void record_report(struct daemon_context *, const struct core_event *event)

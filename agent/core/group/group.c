@@ -861,6 +861,8 @@ void group_on_upgrade(struct core *c, const struct core_event *event)
 	core_set_pending(c, TODO_GROUPS);
 	if (online && event->upgrade.phase == UPGRADE_RUNNING)
 		core_log_resource_event(c, EVENT_UPGRADE_WAIT, i);
+	if (online && event->upgrade.phase == UPGRADE_STOP_REQUESTED)
+		core_log_resource_event(c, EVENT_UNIT_STOP_REQUESTED, i);
 }
 
 /* A start that the kernel blocks may wait for the network, so its timeout does not run (L30). */
@@ -1379,7 +1381,8 @@ static bool keeps_real_report(const struct core *c, uint16_t group)
 
 /*
  * A resource that waits for a package upgrade is reported as starting, so that every node knows
- * that it does not serve. Its group stays online, so that the placement is not affected (G98).
+ * that it does not serve. Its group stays online, so that the placement is not affected (G98). A
+ * resource that was stopped with systemctl is likewise reported as stopping (G98a).
  */
 static uint8_t reported_resource_state(const struct core *c, uint16_t index)
 {
@@ -1387,6 +1390,9 @@ static uint8_t reported_resource_state(const struct core *c, uint16_t index)
 
 	if (state == RESOURCE_ONLINE && c->groups.resources[index].upgrade == UPGRADE_RUNNING)
 		return RESOURCE_STARTING;
+	if (state == RESOURCE_ONLINE &&
+	    c->groups.resources[index].upgrade == UPGRADE_STOP_REQUESTED)
+		return RESOURCE_STOPPING;
 	return (uint8_t)state;
 }
 

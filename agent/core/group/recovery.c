@@ -82,13 +82,14 @@ static bool group_lacks_storage(const struct core *c, uint16_t group)
 	       (c->groups.entries[group].storage.access || replicas_disk_hangs(c, group));
 }
 
-/* Whether the group is parked, or a package manager has stopped one of its services (L30, G98). */
+/* Whether the group is parked, or one of its services was stopped on purpose (L30, G98, G98a). */
 static bool is_outage_expected(const struct core *c, uint16_t group)
 {
 	const struct group *g = &c->groups.entries[group];
 
 	for (uint16_t i = g->first; i < g->first + g->n; i++)
-		if (c->groups.resources[i].upgrade == UPGRADE_RUNNING)
+		if (c->groups.resources[i].upgrade == UPGRADE_RUNNING ||
+		    c->groups.resources[i].upgrade == UPGRADE_STOP_REQUESTED)
 			return true;
 	return group_is_parked(g);
 }

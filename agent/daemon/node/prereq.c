@@ -380,6 +380,8 @@ static void record_check_warning(const struct prereqs *prereqs, uint16_t i, stru
 
 	if (resources_is_upgrading(prereqs->conflicts.resources, i))
 		warning = "interrupted by a package upgrade";
+	if (resources_honours_stop(prereqs->conflicts.resources, i))
+		warning = "stopped with systemctl for at most 5 minutes";
 	if (!warning)
 		return;
 	(void)snprintf(text, sizeof text, "resource %s: %s", config->resources[i].name, warning);

@@ -115,6 +115,7 @@ static void fill_exec_context(uint16_t resource, struct exec_context *context, v
 	context->hung = context->stop && has_check_timed_out(agent, resource);
 	context->unconfirmed = core_nodes_not_confirmed_stopped(agent->ctx.core, resource);
 	context->leaving = agent->leaving || self.mode == NODE_MODE_STOPPING;
+	context->in_maintenance = info.in_maintenance;
 	context->wanted_online = info.desired.target_state == TARGET_ONLINE;
 	context->restart =
 		context->wanted_online && info.desired.owner == agent->ctx.self && self.lease_valid;

@@ -207,7 +207,9 @@ static void begin_dialog_check(struct monitor *m)
 
 	tcp->dialog.udp = config->type == MONITOR_UDP;
 	tcp->dialog.dialog = protocol ? protocol->dialog
-				      : (struct dialog){config->send, config->expect, config->quit};
+				      : (struct dialog){.send = config->send,
+							.expect = config->expect,
+							.quit = config->quit};
 	(void)snprintf(port, sizeof port, "%u", config->port);
 	begin_connection_check(m, config->address, port, on_dialog_socket_ready);
 }

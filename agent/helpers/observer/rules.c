@@ -110,8 +110,9 @@ static bool is_installation_directory(const char *path)
 	       fnmatch("/var/lib/containers/storage/volumes/*", path, FNM_PATHNAME) == 0;
 }
 
-/* Two directories of one owner are parts of one tree, such as uploads and uploads/2027. */
-static bool belongs_to_parent(const struct observed_service *service, const char *directory)
+/* Returns whether the parent may be reported instead of the directory. */
+static bool may_use_parent(const struct observed_service *service, const char *directory,
+			   bool *ret_same_owner)
 {
 	char parent[PATH_MAX];
 	struct stat inner, outer;
@@ -122,7 +123,21 @@ static bool belongs_to_parent(const struct observed_service *service, const char
 		return false;
 	if (lstat(directory, &inner) < 0 || lstat(parent, &outer) < 0)
 		return false;
-	return inner.st_uid == outer.st_uid && inner.st_dev == outer.st_dev;
+	*ret_same_owner = inner.st_uid == outer.st_uid;
+	return inner.st_dev == outer.st_dev;
+}
+
+/*
+ * Two directories of one owner are parts of one tree, such as uploads and uploads/2027, or a mail
+ * server's incoming and queue.
+ */
+static void go_to_top_of_tree(const struct observed_service *service, char *directory)
+{
+	bool same_owner = true;
+
+	while (same_owner && may_use_parent(service, directory, &same_owner) &&
+	       (same_owner || application_has_twin_directory(directory)))
+		(void)go_up(directory);
 }
 
 /* The service's account chooses the names, and the administrator will paste them into a shell. */
@@ -141,8 +156,7 @@ void rules_choose_directory(const struct observed_service *service, const char *
 	    contains_exempt_path(service, path)) {
 		(void)snprintf(path, sizeof path, "%s", file);
 	} else {
-		while (belongs_to_parent(service, path))
-			(void)go_up(path);
+		go_to_top_of_tree(service, path);
 	}
 	while (!can_be_named(path))
 		if (!go_up(path))

@@ -96,7 +96,8 @@ static enum group_service classify_running_group(const struct health_input *inpu
 		return SERVICE_PARTLY_FAILED;
 	if (obstacle == PREREQ_DISK_FULL)
 		return SERVICE_FULL;
-	return g->n_stopped ? SERVICE_PARTLY : SERVICE_ONLINE;
+	/* After a stop with systemctl, the owner's warning degrades the status (G98a). */
+	return g->n_stopped || g->stop_requested ? SERVICE_PARTLY : SERVICE_ONLINE;
 }
 
 enum group_service health_classify_group(const struct health_input *input,

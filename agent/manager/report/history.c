@@ -227,8 +227,8 @@ static bool is_final_action(const struct pass *p, const struct event *e)
 
 static bool is_upgrade_wait(const struct pass *p, const struct event *e)
 {
-	return e->id == EVENT_UPGRADE_WAIT && e->origin == p->event->origin &&
-	       e->group == p->event->group;
+	return (e->id == EVENT_UPGRADE_WAIT || e->id == EVENT_UNIT_STOP_REQUESTED) &&
+	       e->origin == p->event->origin && e->group == p->event->group;
 }
 
 static bool is_leave_or_return(const struct pass *p, const struct event *e)
@@ -630,7 +630,9 @@ static const char *begin_package_upgrade(struct pass *p, struct history_group *g
 		return NULL;
 	resource = name_of(p, NAMED_RESOURCE, wait->record->event.resource);
 	entry = begin_interruption(p, g, HISTORY_RESTART, resource, wait->at_us);
-	if (entry)
+	if (entry && wait->record->event.id == EVENT_UNIT_STOP_REQUESTED)
+		set_cause(entry, "resource %s was stopped with systemctl", resource);
+	else if (entry)
 		set_cause(entry, "a package upgrade stopped resource %s", resource);
 	return resource;
 }

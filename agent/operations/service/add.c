@@ -7,6 +7,8 @@
 #include "lib/util/dialog.h"
 #include "lib/util/parse.h"
 
+#include <fnmatch.h>
+
 #define START_TIMEOUT_US (300 * USEC_PER_SEC)
 
 /* ---- options ---- */
@@ -233,6 +235,19 @@ static void assume_manual_mode(struct service *s)
 
 /* ---- the planner ---- */
 
+/* A standby, and a node without a lease, would stop it when an administrator needs it most. */
+static void refuse_login_server(const struct service *s)
+{
+	each_item (entry, s->resolved.units)
+		if (fnmatch("@(ssh|sshd|dropbear).service", entry->unit, FNM_EXTMATCH) == 0 &&
+		    !draft_find_unit(cluster_parse(s->op, s->op->text), entry->unit))
+			service_refuse(s,
+				       "%s must keep running on every node, because administrators "
+				       "log in through it. Add a second instance instead: see "
+				       "\"Logins and SSH\" in the service guide",
+				       entry->unit);
+}
+
 /* Each answer of the nodes can change the draft, on which the next question depends. */
 static void inspect_cluster(struct service *s)
 {
@@ -251,7 +266,10 @@ static void inspect_cluster(struct service *s)
 	service_redraft(s);
 	if (service_relies_on_isolation(s) && !s->needs_host_mounts && !s->draft.is_protected)
 		s->request.read_only_shares = true; /* K24 */
-	s->request.local_data = s->local_data;
+	if (s->draft.is_protected)
+		s->request.local_data = s->local_data;
+	else
+		service_accept_found_data(s);
 	service_redraft(s);
 }
 
@@ -262,6 +280,7 @@ void plan_service_add(struct operation *op, struct plan *plan)
 
 	read_options(s);
 	service_resolve_units(s, service_read_units(s));
+	refuse_login_server(s);
 	service_choose_identity(s);
 	service_redraft(s);
 	if (s->draft.needs_manual_mode)

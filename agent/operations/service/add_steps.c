@@ -169,16 +169,39 @@ static bool configure(struct service *s)
 	return true;
 }
 
+/* The runner undoes nothing after the switch, because only this step knows that it is safe. */
+static bool return_to_original(struct service *s)
+{
+	if (!service_revert_move(s))
+		return operation_fail(
+			s->op, OPERATION_FAILED, "NotUndone",
+			"%s does not work on its storage (%s), and the move could not "
+			"be undone: %s. Check: holdfast status",
+			s->unit, s->returns_because, s->failure);
+	return operation_fail(s->op, OPERATION_FAILED, "Undone",
+			      "%s runs on its original data again, because it did not work on its "
+			      "storage: %s",
+			      s->unit, s->returns_because);
+}
+
 static bool start_on_storage(struct operation *op, const json_t *)
 {
 	struct service *s = service_of(op);
+	json_int_t since = service_get_last_event(s);
 
+	if (*s->returns_because)
+		return return_to_original(s);
 	if (!configure(s))
 		return end_step(s, false);
-	if (!service_command(s, "GroupStart", "group", s->draft.group))
-		return end_step(s, service_fail(s, "cannot start group %s", s->draft.group));
-	s->node = field_get_string(service_fetch_group(s), "current");
-	return true;
+	s->began = clock_boottime();
+	if (service_verify_move(s, since) || s->timed_out)
+		return true;
+	service_diagnose(s);
+	if (!service_can_revert_move(s))
+		return end_step(s, false);
+	s->returns_because = s->failure;
+	service_save(s);
+	return return_to_original(s);
 }
 
 static bool remove_from_cluster(struct operation *op, const json_t *)

@@ -270,6 +270,8 @@ static void add_monitor(struct addition *a, const struct planned_check *planned,
 	unsigned int wait_s = MIN(MAX(to_seconds(d->in.start_limit_us), 10), FIRST_WAIT_MAX_S);
 	/* Most servers log each connection, so an automatic check runs less often. */
 	bool is_http = strcmp(planned->check.type, "http") == 0;
+	/* An unknown server may limit connections. Mumble bans a client after 10 in two minutes. */
+	const char *interval = strcmp(planned->check.protocol ?: "", "any") == 0 ? "20s" : "15s";
 	json_t *keys;
 
 	/* An operation that was resumed may have added it already. */
@@ -283,12 +285,13 @@ static void add_monitor(struct addition *a, const struct planned_check *planned,
 	if (!planned->check.port)
 		(void)json_object_del(keys, "port");
 	(void)json_object_update_new(
-		keys, json_pack("{s:s, s:s, s:i, s:o, s:o*, s:s*, s:s*}", "interval",
-				is_http ? "5s" : "15s", "timeout", is_http ? "4s" : "8s", "retries",
-				2, "first_wait", encode_seconds(clone ? 10 : wait_s), "restarts",
-				clone || uses_group_restart_limit(a) ? NULL : json_integer(1),
-				"progress_timeout", clone ? NULL : progress_timeout, "service",
-				d->owner));
+		keys,
+		json_pack("{s:s, s:s, s:i, s:o, s:o*, s:s*, s:s*}", "interval",
+			  is_http ? "5s" : interval, "timeout", is_http ? "4s" : "8s", "retries", 2,
+			  "first_wait", encode_seconds(clone ? 10 : wait_s), "restarts",
+			  clone || uses_group_restart_limit(a) ? NULL : json_integer(1),
+			  "progress_timeout", clone ? NULL : progress_timeout, "service",
+			  d->owner));
 	draft_add(d, (struct config_place){.section = CONFIG_MONITOR}, keys);
 }
 
@@ -780,6 +783,11 @@ bool draft_completion(struct operation *op, const struct draft_request *request,
 	if (!unit)
 		return draft_refuse(&a.d, "NoSuchService", "the service was removed meanwhile");
 	(void)adopt_service(&a, unit);
+	/* The running service may have shown further data. */
+	if (request->local_data) {
+		add_local_directories(&a, unit);
+		set_unit_key(&a, unit, "local_data", json_true());
+	}
 	/* A host that is busy during the one measured start must not delay every later failover. */
 	set_waiting_keys(&a, request->has_data,
 			 to_seconds(request->start_us - request->contention_us));

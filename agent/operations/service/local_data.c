@@ -25,6 +25,25 @@ void service_read_local_data_option(struct service *s, const char *value)
 	}
 }
 
+void service_accept_found_data(struct service *s)
+{
+	const char *path;
+
+	if (!s->local_data)
+		return;
+	s->request.local_data = true;
+	if (!s->request.local_directories)
+		s->request.local_directories = message_keep(json_array());
+	each_string (path, s->data)
+		if (*path == '/')
+			strings_add(s->request.local_directories, path);
+	/* Without any directory, the key local_data would turn the observer off (G16d). */
+	if (!json_array_size(s->request.local_directories))
+		strings_append(
+			s->request.local_directories,
+			message_format("/var/lib/%.*s", (int)strcspn(s->unit, "@."), s->unit));
+}
+
 void service_print_local_directories(const struct service *s, json_t *out)
 {
 	const char *path;
@@ -75,7 +94,8 @@ void service_print_data(const struct service *s, struct plan *plan)
 		if (fnmatch(STORAGE_MOUNT_POINTS "/*", path, 0) != 0)
 			plan_add_line(out, "The data in %s will move with it.", path);
 	each_string (path, s->data)
-		plan_add_line(out, "Each node keeps its own %s.", path);
+		if (!string_array_contains(s->request.local_directories, path))
+			plan_add_line(out, "Each node keeps its own %s.", path);
 	service_print_local_directories(s, out);
 	/* The profile of a known application names its data. */
 	service_print_writable_directories(s, out, profile.units ? plan->details : out);

@@ -143,8 +143,19 @@ bool service_prepare_nodes(struct service *s);
 void service_restore_nodes(const struct service *s);
 bool service_group_has_leak(const struct service *s, const json_t *status);
 
+/* ---- revert.c ---- */
+
+/* Waits until the service works on the storage. `since` is the last event before its start. */
+bool service_verify_move(struct service *s, json_int_t since);
+/* Returns whether service_revert_move() can undo this command's move of data. */
+bool service_can_revert_move(const struct service *s);
+/* Starts the service on its original directories again. This can be repeated. */
+bool service_revert_move(struct service *s);
+
 /* ---- local_data.c ---- */
 
+/* With the bare option, accepts the directories in s->data. Later ones are still reported. */
+void service_accept_found_data(struct service *s);
 /* Reads the value of --local-data, or NULL, into s->local_data and s->request. */
 void service_read_local_data_option(struct service *s, const char *value);
 /* Adds the plan's part about the data. The next two functions each add a piece of that. */

@@ -235,6 +235,30 @@ static void ask_unit(const struct service *s, const char *unit, struct answers *
 	a->at_us = a->at_us ?: found.at_us;
 }
 
+/*
+ * This comes last, because a server that is still starting would pass it, and then not get the
+ * check of its protocol. A node of an earlier version would refuse the monitor.
+ */
+static void find_last_resorts(const struct service *s, struct answers *a)
+{
+	const struct check_request request = {.address = service_get_floating_ip(s),
+					      .last_resort = true};
+
+	each_item (entry, s->resolved.units) {
+		const char *unit = entry->unit;
+		const json_t *reply;
+		struct check_report found;
+
+		if (!*s->request.service_id || find_check(&a->checks, unit, false) ||
+		    (strcmp(unit, s->unit) == 0 && *s->draft.monitor))
+			continue;
+		reply = service_run_step(s, s->node, unit, "find-check",
+					 message_encode(check_request, &request));
+		found = message_decode(check_report, reply);
+		keep_check(a, unit, &found.check, false);
+	}
+}
+
 /* A URL with the floating IP also proves a port that only a firewall rule forwards. */
 static bool must_find_listener(const struct service *s)
 {
@@ -320,6 +344,7 @@ static bool keeps_no_unaccepted_data(struct service *s)
 		return service_fail(s, "cannot look for the data of %s on %s", s->unit, s->node);
 	if (s->problems)
 		return service_fail(s, "its containers have a restart policy");
+	service_accept_found_data(s);
 	if (s->local_data || !json_array_size(s->data))
 		return true;
 	service_advise_on_data(s);
@@ -367,6 +392,8 @@ bool service_follow_start(struct service *s, json_int_t since)
 	settled_at = ha_time_add(clock_boottime(), SETTLE_US);
 	if (!s->unchecked && !wait_for_answers(s, since, &answers))
 		return false;
+	if (!s->unchecked)
+		find_last_resorts(s, &answers);
 	s->request.contention_us = started ? measure_contention_us(s, &t) : 0;
 	(void)poll(NULL, 0, ha_time_poll_timeout_ms(settled_at, clock_boottime()));
 	/* A check is tried about once a second, so it may pass up to a second late. */

@@ -5,6 +5,7 @@
 #include "lib/util/address.h"
 #include "lib/util/clock.h"
 #include "lib/util/dialog.h"
+#include "lib/util/file.h"
 #include "lib/util/port.h"
 #include "lib/util/program.h"
 
@@ -246,10 +247,12 @@ static const char *null_if_empty(const char *text)
 static void try_check(struct search *s, const struct listener *l, const struct health_check *keys)
 {
 	const struct dialog_protocol *protocol = dialog_find_protocol(keys->protocol);
-	const struct dialog own = {null_if_empty(keys->send), null_if_empty(keys->expect),
-				   null_if_empty(keys->quit)};
+	const struct dialog own = {.send = null_if_empty(keys->send),
+				   .expect = null_if_empty(keys->expect),
+				   .quit = null_if_empty(keys->quit)};
 	const struct dialog *dialog = protocol ? &protocol->dialog : &own;
-	const struct dialog refused = {dialog->send, keys->refusal, dialog->quit};
+	const struct dialog refused = {
+		.send = dialog->send, .expect = keys->refusal, .quit = dialog->quit};
 	char text[ENDPOINT_SIZE];
 	int r = answers_from_other_address(l, dialog) ? -EADDRNOTAVAIL : try_dialog(l, dialog);
 
@@ -310,7 +313,7 @@ static void try_command(struct search *s, const char *unit, const struct health_
 
 /*
  * Returns the protocol that the port's number or the server's greeting shows, "http" for a silent
- * server, or NULL. A server with an unknown greeting might block a client that leaves after it.
+ * server, or NULL.
  */
 static const char *guess_protocol(const struct listener *l)
 {
@@ -329,7 +332,8 @@ static const char *guess_protocol(const struct listener *l)
 		return "http";
 	run.answer[sizeof run.answer - 1] = '\0';
 	for (const struct dialog_protocol *p = dialog_protocols; p->name; p++)
-		if (!p->dialog.send && dialog_match(p->dialog.expect, run.answer, run.n) > 0 &&
+		if (p->port && !p->dialog.send &&
+		    dialog_match(p->dialog.expect, run.answer, run.n) > 0 &&
 		    (!name || strcasestr(run.answer, p->name)))
 			name = p->name;
 	return name;
@@ -350,6 +354,56 @@ static void guess_check(struct search *s)
 			return;
 	}
 	/* A server need not answer a protocol that was only guessed. */
+	s->fatal = false;
+	s->error[0] = '\0';
+}
+
+/* A port that the kernel has chosen changes at the next start, which would fail the check. */
+static bool has_fixed_port(const struct listener *l, const char *unit)
+{
+	unsigned long low = EPHEMERAL_PORT_MIN, high = UINT16_MAX;
+	char range[32], *rest;
+
+	if (file_read_line("/proc/sys/net/ipv4/ip_local_port_range", range, sizeof range)) {
+		low = strtoul(range, &rest, 10);
+		high = strtoul(rest, NULL, 10);
+	}
+	return l->port < low || l->port > high || setting_mentions_port(unit, l->port);
+}
+
+/*
+ * Servers count connections without a login against the client's address, and may ban it. They
+ * mostly exempt the loopback address, and no other client shares it.
+ */
+static void prefer_loopback(struct listener *l)
+{
+	char text[INET6_ADDRSTRLEN];
+
+	(void)address_format(&l->bound, text);
+	if ((strcmp(text, "0.0.0.0") == 0 || strcmp(text, "::") == 0) &&
+	    address_parse(l->target.ss_family == AF_INET ? "127.0.0.1" : "::1", &l->target) >= 0)
+		address_set_port(&l->target, l->port);
+}
+
+static void try_last_resort(struct search *s, const char *unit)
+{
+	struct health_check keys = message_empty(health_check);
+	size_t trials = 0;
+
+	keys.protocol = "any";
+	for (size_t i = 0; !s->passed.present && i < s->n; i++) {
+		struct listener l = s->listeners[i];
+
+		if (l.udp || !l.target.ss_family || !has_fixed_port(&l, unit) ||
+		    trials++ >= TRIALS_MAX)
+			continue;
+		/* A server that takes one client at a time would fail while it serves another. */
+		_cleanup_close_ int other_client = dialog_connect(&l.target, false);
+
+		prefer_loopback(&l);
+		if (other_client >= 0)
+			try_check(s, &l, &keys);
+	}
 	s->fatal = false;
 	s->error[0] = '\0';
 }
@@ -423,7 +477,9 @@ struct check_report application_find_check(const char *unit, const struct profil
 	if (address_parse(request->address, &s.fip) < 0)
 		s.fip.ss_family = AF_UNSPEC;
 	find_listeners(&s, unit);
-	if (!request->no_trial)
+	if (request->last_resort)
+		try_last_resort(&s, unit);
+	else if (!request->no_trial)
 		try_any_check(&s, unit, request->check.present ? &request->check : &profile->check);
 	report.listeners = describe_listeners(&s);
 	report.reachable = s.reachable;

@@ -100,6 +100,16 @@ bool application_is_system_state(const char *path);
 bool application_looks_disposable(const char *path);
 /* Returns whether this very directory is one that many programs share, such as /var/lib. */
 bool application_is_common_directory(const char *path);
+/*
+ * Returns whether the account that owns this directory owns another one beside it. A service may
+ * rename files between the two, which fails if only one is a mount point. False for root.
+ */
+bool application_has_twin_directory(const char *path);
+
+/* ---- setting.c ---- */
+
+/* Returns whether the unit's command or a line of its configuration has this number. */
+bool setting_mentions_port(const char *unit, uint16_t port);
 
 /* ---- data.c ---- */
 

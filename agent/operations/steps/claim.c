@@ -112,6 +112,19 @@ static json_t *list_sockets(const char *unit)
 	return sockets;
 }
 
+/*
+ * pam_systemd would move the process of a login out of the unit's cgroup, where it would not be
+ * observed, isolated or stopped (G39e). It registers no session of this class. A unit with
+ * PAMName= has asked for its session.
+ */
+static const char *keep_logins_in_unit(const char *unit)
+{
+	if (!unit_name_has_type(unit, ".service") ||
+	    *unit_get_string(unit, SERVICE_INTERFACE, "PAMName"))
+		return "";
+	return "[Service]\nEnvironment=XDG_SESSION_CLASS=none\n";
+}
+
 /* A failed assertion also fails the units that require this one, which a condition would not. */
 static void write_drop_in(const char *unit, const char *service, const char *run_directory)
 {
@@ -125,6 +138,8 @@ static void write_drop_in(const char *unit, const char *service, const char *run
 		     run_directory, service);
 	if (strcmp(unit, service) != 0)
 		(void)snprintf(text + n, sizeof text - (size_t)n, "PartOf=%.255s\n", service);
+	else
+		(void)snprintf(text + n, sizeof text - (size_t)n, "%s", keep_logins_in_unit(unit));
 	(void)snprintf(path, sizeof path, DROP_IN_DIRECTORY, unit);
 	make_directory(path);
 	(void)snprintf(path, sizeof path, DROP_IN, unit);

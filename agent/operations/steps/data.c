@@ -33,6 +33,10 @@
 #define LIST_PACKAGE                                                              \
 	"dpkg-query -L \"$(dpkg-query -S \"*${1#/usr}\" | sed 's/:.*//;q')\" || " \
 	"rpm -qlf \"$1\""
+/* Prints the script that configures that package. */
+#define SHOW_PACKAGE_SCRIPT                                                                \
+	"dpkg-query --control-show \"$(dpkg-query -S \"*${1#/usr}\" | sed 's/:.*//;q')\" " \
+	"postinst || rpm -qf --scripts \"$1\""
 
 struct search {
 	const struct profile *profile;
@@ -391,24 +395,64 @@ static void add_from_unit(struct search *s, const char *unit)
 	add_paths(s, pattern, GUESSED);
 }
 
+/* Runs a shell command for the unit's file. Returns its output, which the caller frees, or NULL. */
+static char *query_package(const char *unit, const char *script)
+{
+	const char *source = unit_get_string(unit, UNIT_INTERFACE, "SourcePath");
+	const char *file = *source ? source : unit_get_string(unit, UNIT_INTERFACE, "FragmentPath");
+	json_auto_t *command = json_pack("[s, s, s, s, s]", "/bin/sh", "-c", script, "sh", file);
+	_cleanup_free_ char *output = NULL;
+
+	if (!command || !*file || config_path_is_within(file, "/etc/systemd") ||
+	    !application_run(command, "nobody", COMMAND_TIMEOUT_US, false, &output))
+		return NULL;
+	return TAKE_PTR(output);
+}
+
 static void add_from_package(struct search *s, const char *unit)
 {
 	static const char *const state[] = {"/var/lib/*", "/var/spool/*", "/var/opt/*", "/srv/*",
 					    NULL};
 	static const char *const common[] = {"/var/lib/misc", "/var/lib/systemd", NULL};
-	const char *source = unit_get_string(unit, UNIT_INTERFACE, "SourcePath");
-	const char *file = *source ? source : unit_get_string(unit, UNIT_INTERFACE, "FragmentPath");
-	json_auto_t *command =
-		json_pack("[s, s, s, s, s]", "/bin/sh", "-c", LIST_PACKAGE, "sh", file);
-	_cleanup_free_ char *output = NULL;
+	_cleanup_free_ char *output = query_package(unit, LIST_PACKAGE);
 	const char *line;
 
-	if (!command || !*file || config_path_is_within(file, "/etc/systemd") ||
-	    !application_run(command, "nobody", COMMAND_TIMEOUT_US, false, &output))
-		return;
 	for (char *rest = output; (line = strsep(&rest, "\n"));)
 		if (application_matches_any(line, state) && !application_matches_any(line, common))
 			add_path(s, line, GUESSED);
+}
+
+static bool only_root_can_write(const struct stat *st)
+{
+	return st->st_uid == 0 && !(st->st_mode & (S_IWGRP | S_IWOTH));
+}
+
+/* Returns whether the directory has files, all of which belong to root and occur in `script`. */
+static bool has_only_generated_files(const char *directory, const char *script)
+{
+	_cleanup_(globfree) glob_t files = {0};
+	struct stat st;
+
+	if (!strstr(script, directory) || lstat(directory, &st) < 0 || !only_root_can_write(&st) ||
+	    glob(message_format("%s/{*,.[!.]*}", directory), GLOB_BRACE, NULL, &files) != 0)
+		return false;
+	for (size_t i = 0; i < files.gl_pathc; i++)
+		if (lstat(files.gl_pathv[i], &st) < 0 || !S_ISREG(st.st_mode) ||
+		    !only_root_can_write(&st) || !strstr(script, strrchr(files.gl_pathv[i], '/')))
+			return false;
+	return true;
+}
+
+/* The package writes such files on each node, and a service without root cannot change them. */
+static void drop_generated_directories(struct search *s, const char *unit)
+{
+	_cleanup_free_ char *script = NULL;
+
+	if (s->n_uids && !s->runs_as_root && json_array_size(s->found))
+		script = query_package(unit, SHOW_PACKAGE_SCRIPT);
+	for (size_t i = json_array_size(s->found); script && i-- > 0;)
+		if (has_only_generated_files(strings_get(s->found, i), script))
+			(void)json_array_remove(s->found, i);
 }
 
 /* ---- containers ---- */
@@ -461,6 +505,8 @@ struct data_report application_find_data(const char *unit, const struct profile 
 		for (size_t i = 0; i < json_array_size(pids); i++)
 			add_from_process(&s, (pid_t)json_integer_value(json_array_get(pids, i)));
 		add_from_accounts(&s);
+		if (!profile->present)
+			drop_generated_directories(&s, unit);
 	}
 	report.runs_as_root = s.runs_as_root;
 	list_writable_directories(&s, &report);

@@ -136,6 +136,13 @@ static struct guard_list list_guards(const char *id)
 	return guards;
 }
 
+bool guard_exists(const char *directory)
+{
+	char id[GUARD_ID_SIZE];
+
+	return list_guards(make_id(directory, id)).n > 0;
+}
+
 bool guard_is_complete(const char *directory, const char *device)
 {
 	char id[GUARD_ID_SIZE];

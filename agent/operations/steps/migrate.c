@@ -17,6 +17,7 @@
 #include <err.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <fts.h>
 #include <sched.h>
 #include <signal.h>
@@ -191,6 +192,14 @@ struct directory_contents migrate_measure(const char *path)
 	return found;
 }
 
+/* A spool passes its files from one directory to the next, and a rename cannot cross mounts. */
+static void widen_to_spool(char *directory)
+{
+	while (fnmatch("/var/spool/*/*", directory, 0) == 0 &&
+	       application_has_twin_directory(directory))
+		*strrchr(directory, '/') = '\0';
+}
+
 static json_t *inspect_directory(const char *path, bool format)
 {
 	char directory[PATH_MAX], original[PATH_MAX + sizeof ORIGINAL_SUFFIX];
@@ -200,6 +209,8 @@ static json_t *inspect_directory(const char *path, bool format)
 	if (format)
 		json_decref(migrate_find_program("mkfs.ext4", "e2fsprogs"));
 	resolve_directory(path, directory);
+	if (!guard_exists(directory))
+		widen_to_spool(directory);
 	check_directory(directory);
 	found = migrate_measure(directory);
 	(void)snprintf(original, sizeof original, "%s" ORIGINAL_SUFFIX, directory);
@@ -359,7 +370,7 @@ static json_t *begin_copy(const json_t *input)
 	else if (!copy.discard)
 		check_directory(copy.directory);
 	/* Another command may have finished the move since the caller has read the guards. */
-	if (copy.replace && guard_is_complete(copy.directory, copy.device))
+	if ((copy.replace || copy.retire) && guard_is_complete(copy.directory, copy.device))
 		step_fail("the copy of %.200s on %.200s is complete, and will not be deleted",
 			  copy.directory, copy.device);
 	json_decref(end_copy(copy.device));
@@ -719,6 +730,9 @@ static void run_copy(const struct copy_job *copy, int source)
 		delete_tree(partial);
 	if (copy->replace)
 		delete_tree(finished);
+	if (copy->retire && access(finished, F_OK) == 0 &&
+	    migrate_rename_to_free_name(finished) < 0)
+		err(EXIT_FAILURE, "cannot write to %s", copy->device);
 	if (copy->discard)
 		return;
 	if (access(finished, F_OK) == 0)

@@ -27,6 +27,8 @@ void handover_forget(const char *unit);
 void guard_remove_all(const json_t *directories, const json_t *volumes);
 /* Returns whether a guard of any unit on this node says that only the copy on `device` counts. */
 bool guard_is_complete(const char *directory, const char *device);
+/* Returns whether a move of this directory has begun, or is complete. */
+bool guard_exists(const char *directory);
 /* Runs a step that reads or changes guards (guard.c). Returns NULL for any other step. */
 json_t *guard_run_step(const char *unit, const char *step, const json_t *input);
 

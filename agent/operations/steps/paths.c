@@ -2,7 +2,13 @@
 /* What the path of a file says about it, for the search for data and for the observer. */
 #include "agent/operations/steps/application.h"
 
+#include <dirent.h>
+#include <fcntl.h>
 #include <fnmatch.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define TWIN_ENTRIES_MAX 1000
 
 bool application_matches_any(const char *path, const char *const *patterns)
 {
@@ -57,4 +63,25 @@ bool application_is_common_directory(const char *path)
 		if (fnmatch(patterns[i], path, FNM_EXTMATCH | FNM_PATHNAME) == 0)
 			return true;
 	return false;
+}
+
+bool application_has_twin_directory(const char *path)
+{
+	_cleanup_free_ char *parent = check_alloc(strndup(path, (size_t)(basename(path) - path)));
+	const struct dirent *entry;
+	struct stat own, other;
+	bool found = false;
+	DIR *directory;
+
+	if (lstat(path, &own) < 0 || !S_ISDIR(own.st_mode) || own.st_uid == 0 ||
+	    !(directory = opendir(parent)))
+		return false;
+	for (size_t n = 0; !found && n < TWIN_ENTRIES_MAX && (entry = readdir(directory)); n++)
+		found = strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
+			fstatat(dirfd(directory), entry->d_name, &other, AT_SYMLINK_NOFOLLOW) ==
+				0 &&
+			S_ISDIR(other.st_mode) && other.st_uid == own.st_uid &&
+			other.st_dev == own.st_dev && other.st_ino != own.st_ino;
+	(void)closedir(directory);
+	return found;
 }

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Finds the line that probably sets the address of a server. The result is only advice. */
+/* Finds the lines that probably set the address and the port of a server. */
 #include "agent/operations/steps/standby.h"
 
 #include <fnmatch.h>
@@ -73,4 +73,38 @@ json_t *setting_find_address(const struct standby *s, const json_t *)
 			(void)snprintf(search.text, sizeof search.text, "%s",
 				       manifest.files.files[i]->path);
 	return message_json(address_setting, .setting = search.text);
+}
+
+struct port_search {
+	char pattern[40];
+	bool found;
+};
+
+static void look_for_port(const struct manifest_line *line, void *userdata)
+{
+	struct port_search *search = userdata;
+
+	search->found |= !line->is_comment && matches(search->pattern, line->text);
+}
+
+bool setting_mentions_port(const char *unit, uint16_t port)
+{
+	char *none[] = {NULL};
+	const struct standby s = {.unit = unit,
+				  .profile = profile_find(unit, false),
+				  .mounts = none,
+				  .compared_paths = none,
+				  .local_directories = none};
+	_cleanup_(manifest_free) struct manifest manifest = {0};
+	json_auto_t *words = unit_list_start_words(unit);
+	struct port_search search = {0};
+	const char *word;
+
+	(void)snprintf(search.pattern, sizeof search.pattern, "?(*[!0-9])%u?([!0-9]*)", port);
+	each_string (word, words)
+		if (matches(search.pattern, word))
+			return true;
+	manifest_collect(&s, &manifest);
+	manifest_for_each_line(&s, &manifest.files, look_for_port, &search);
+	return search.found;
 }

@@ -114,7 +114,8 @@ bool config_is_observed(const struct config *config, uint16_t resource)
 	if (r->type != &resource_systemd || r->everywhere || !is_service_unit(get_unit(r)))
 		return false;
 	for (uint16_t i = 0; i < config->n_resources; i++)
-		if (config->resources[i].group == r->group && config->resources[i].local_data)
+		if (config->resources[i].group == r->group && config->resources[i].local_data &&
+		    !config->resources[i].local_directories)
 			return false;
 	return true;
 }

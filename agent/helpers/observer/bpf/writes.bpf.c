@@ -12,6 +12,7 @@
 #include "agent/helpers/observer/bpf/layout.h"
 
 #define CGROUP_DEPTH_MAX 16
+#define ANCESTORS_MAX	 8
 #define PATH_DEPTH_MAX	 64
 
 char LICENSE[] SEC("license") = "GPL";
@@ -35,6 +36,7 @@ struct css_set {
 };
 struct task_struct {
 	struct css_set *cgroups;
+	struct task_struct *real_parent;
 };
 struct hlist_node {
 	struct hlist_node *next;
@@ -108,10 +110,8 @@ static __always_inline int is_slice(const char *name, struct unit_name *buffer)
  * As in systemd, a process belongs to the uppermost of its cgroups that is not a slice. A unit is
  * thus known by its name from its first write on, and a container's unit of that name is not it.
  */
-static __always_inline __u64 find_unit_by_name(void)
+static __always_inline __u64 find_unit_by_name(struct cgroup *cgroup)
 {
-	struct task_struct *task = (struct task_struct *)bpf_get_current_task();
-	struct cgroup *cgroup = BPF_CORE_READ(task, cgroups, dfl_cgrp);
 	__u32 zero = 0;
 	const __u64 *root = bpf_map_lookup_elem(&hf_root, &zero), *unit;
 	const char *uppermost = NULL;
@@ -133,6 +133,33 @@ static __always_inline __u64 find_unit_by_name(void)
 	return 0;
 }
 
+static __always_inline int is_login_session(struct cgroup *cgroup)
+{
+	static const char prefix[] = "session-";
+	char name[sizeof prefix] = {0};
+	int same = 1;
+
+	bpf_probe_read_kernel_str(name, sizeof name, BPF_CORE_READ(cgroup, kn, name));
+	for (unsigned int i = 0; i < sizeof prefix - 1; i++)
+		same &= name[i] == prefix[i];
+	return same;
+}
+
+/* Returns the cgroup of the current process or, in a login session, that of its server (G39e). */
+static __always_inline struct cgroup *find_cgroup_of_service(void)
+{
+	struct task_struct *task = (struct task_struct *)bpf_get_current_task();
+	struct cgroup *own = BPF_CORE_READ(task, cgroups, dfl_cgrp), *cgroup = own;
+
+	if (!is_login_session(own))
+		return own;
+	for (int i = 0; i < ANCESTORS_MAX && cgroup == own; i++) {
+		task = BPF_CORE_READ(task, real_parent);
+		cgroup = BPF_CORE_READ(task, cgroups, dfl_cgrp);
+	}
+	return cgroup;
+}
+
 /* Returns the unit of the current process, or 0 if it is not observed. */
 static __always_inline __u64 find_unit(void)
 {
@@ -141,7 +168,7 @@ static __always_inline __u64 find_unit(void)
 
 	if (known)
 		return *known;
-	unit = find_unit_by_name();
+	unit = find_unit_by_name(find_cgroup_of_service());
 	bpf_map_update_elem(&hf_cgroups, &cgroup, &unit, BPF_ANY);
 	return unit;
 }
