@@ -17,13 +17,21 @@ static const struct {
 	const char *word;
 	int (*run)(int argc, char **argv);
 } tools[] = {
-	{"check", config_check_main},	      {"check-without-disks", config_check_main},
-	{"diff", config_diff_main},	      {"install", config_install_main},
-	{"simulate", simulate_main},	      {"report", archive_report_main},
-	{"backup", archive_backup_main},      {"restore", archive_restore_main},
-	{"fence-agents", fence_agents_main},  {"unit", unit_step_main},
-	{"containers", container_check_main}, {"copy-stamp", timer_copy_stamp_main},
-	{"copy", migrate_copy_main},	      {"observe", observer_main},
+	{"check", config_check_main},
+	{"check-without-disks", config_check_main},
+	{"diff", config_diff_main},
+	{"install", config_install_main},
+	{"simulate", simulate_main},
+	{"report", archive_report_main},
+	{"backup", archive_backup_main},
+	{"restore", archive_restore_main},
+	{"fence-agents", fence_agents_main},
+	{"unit", unit_step_main},
+	{"containers", container_check_main},
+	{"copy-stamp", timer_copy_stamp_main},
+	{"copy", migrate_copy_main},
+	{"observe", observer_main},
+	{"follow", follower_main},
 };
 
 int main(int argc, char **argv)

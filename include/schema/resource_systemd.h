@@ -43,7 +43,8 @@ ENTRY(KEY("local_data", bool), AT(resource_config, local_data), .live = true,
 ENTRY(KEY("local_directories", directories), AT(resource_config, local_directories), .min = 1,
       .max = LOCAL_DIRECTORIES_MAX, .live = true,
       .help = "Directories or files that each node keeps for itself.",
-      MANUAL("Writes there are not reported, and the files are neither compared nor copied."))
+      MANUAL("Writes there are not reported, and standbys do not follow them. A file there is "
+	     "not compared merely because a command line names it."))
 SHARED(RESOURCE_CLONE_KEY)
 SHARED(RESOURCE_VERIFY_STOP)
 SHARED(RESOURCE_TIMEOUT_KEYS(SECONDS(1), HOURS(24), "90s"))

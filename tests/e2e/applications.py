@@ -434,3 +434,147 @@ if stock.RELEASE != '12':  # Debian 12 has no package.
         data=('/var/lib/netatalk',),
         units='netatalk',
     )
+
+
+class Change(NamedTuple):
+    """An administrator's edit on the owner, and a command that succeeds only after it."""
+
+    edit: str
+    seen: str
+    on_owner: bool = False  # No simple client shows the setting.
+
+
+def append(path, line, seen=''):
+    return Change(f"echo '{line}' >>{path}", seen or f"grep -Fx '{line}' {path}", not seen)
+
+
+STATUS = f'{CURL} --output /dev/null --write-out %{{http_code}}'
+PUBLISH = 'cd /var/www/html; echo news >index.html; mkdir private; echo secret >private/a'
+PUBLISHED = f'{CURL} http://{FIP}/ | grep news; {STATUS} http://{FIP}/private/a | grep 403'
+NAMED = append('/etc/bind/named.conf.local', '// changed')
+# The test restarts the service after each edit.
+CHANGES = {
+    'nginx': Change(
+        "sed -i 's|^\tserver_name _;|& location /private { deny all; }|' "
+        f'/etc/nginx/sites-available/default; {PUBLISH}',
+        PUBLISHED,
+    ),
+    'haproxy': append(
+        '/etc/haproxy/haproxy.cfg',
+        ' http-request return status 418 if { path /tea }',
+        f'{STATUS} http://{FIP}/tea | grep 418',
+    ),
+    'apache2': Change(
+        r'printf "<Location /private>\nRequire all denied\n</Location>\n" '
+        f'>/etc/apache2/conf-available/a.conf; a2enconf a; {PUBLISH}',
+        PUBLISHED,
+    ),
+    'tomcat': append('/etc/tomcat10/catalina.properties', 'shop.changed=true'),
+    'squid': append(
+        '/etc/squid/squid.conf',
+        'visible_hostname changed.test',
+        f'{CURL} --proxy {FIP}:3128 http://a.invalid/ | grep changed.test',
+    ),
+    'bind9': NAMED,
+    'bind9-signed': NAMED,
+    'wordpress': append(
+        '/etc/apache2/conf-enabled/wordpress.conf',
+        'Redirect 410 /gone',
+        f'{STATUS} http://{FIP}/gone | grep 410',
+    ),
+    'exim': append('/etc/exim4/update-exim4.conf.conf', '# changed'),
+    # This directory is on the shared disk, where only a sync outlasts a power cut.
+    'cups': Change(
+        'echo "# changed" >>/etc/cups/cupsd.conf; sync /etc/cups/cupsd.conf',
+        'grep "# changed" /etc/cups/cupsd.conf',
+        True,
+    ),
+    'unbound': append(
+        '/etc/unbound/unbound.conf.d/cluster.conf',
+        ' local-data: "new.example. A 192.0.2.7"',
+        f'host -W 3 -t A new.example. {FIP} | grep 192.0.2.7',
+    ),
+    'dnsmasq': append(
+        '/etc/dnsmasq.d/a.conf',
+        'address=/new.example/192.0.2.7',
+        f'host -W 3 -t A new.example. {FIP} | grep 192.0.2.7',
+    ),
+    'kea': append('/etc/kea/kea-dhcp4.conf', '// changed'),
+    'freeradius': Change(
+        """sed -i '1i new Cleartext-Password := "word"' """
+        '/etc/freeradius/3.0/mods-config/files/authorize',
+        f'echo User-Name=new,User-Password=word | radclient -r 1 {FIP} auth word',
+    ),
+    'postfix': Change(
+        "postconf 'smtpd_banner=$myhostname changed'",
+        f'{CURL} --verbose smtp://{FIP} --request NOOP 2>&1 | grep "220 .* changed"',
+    ),
+    'dovecot': append(
+        '/etc/dovecot/conf.d/99-cluster.conf',
+        'login_greeting = changed',
+        f'{IMAP} --verbose --request NOOP 2>&1 | grep "OK .*changed"',
+    ),
+    'samba': Change(
+        r'printf "[new]\npath = /opt/a\n" >>/etc/samba/smb.conf',
+        f'smbclient //{FIP}/new -U a%word -c ls',
+    ),
+    'vsftpd': append(
+        '/etc/vsftpd.conf',
+        'ftpd_banner=changed',
+        f'{CURL} --verbose --user a:word ftp://{FIP}/ 2>&1 | grep "220 changed"',
+    ),
+    'openldap': Change(
+        r"printf '%s\n' 'dn: olcDatabase={1}mdb,cn=config' 'replace: olcSizeLimit' "
+        "'olcSizeLimit: 77' | ldapmodify -Y EXTERNAL -H ldapi://",
+        'ldapsearch -Y EXTERNAL -H ldapi:// -b cn=config olcSizeLimit | grep ": 77"',
+        True,
+    ),
+    'mosquitto': Change(
+        'echo listener 1884 >>/etc/mosquitto/conf.d/cluster.conf',
+        f'mosquitto_pub -h {FIP} -p 1884 -t new -m a',
+    ),
+    'rabbitmq': append('/etc/rabbitmq/rabbitmq.conf', 'heartbeat = 77'),
+    'redis': append(
+        '/etc/redis/redis.conf', 'maxclients 777', f'{REDIS} config get maxclients | grep 777'
+    ),
+    'mariadb': append(
+        '/etc/mysql/mariadb.conf.d/99-cluster.cnf',
+        'max_connections = 77',
+        f'{MARIADB} "select @@max_connections" | grep -x 77',
+    ),
+    'postgresql': append(
+        f'/etc/postgresql/{POSTGRESQL}/main/postgresql.conf',
+        'work_mem = 7MB',
+        f'{PSQL} "show work_mem" | grep -x 7MB',
+    ),
+    'prometheus': Change(
+        "sed -i 's/monitor: .example./monitor: changed/' /etc/prometheus/prometheus.yml",
+        f'{CURL} http://{FIP}:9090/api/v1/status/config | grep changed',
+    ),
+    'rsync': Change(
+        r'printf "[new]\npath = /srv/rsync\n" >>/etc/rsyncd.conf',
+        f'rsync --timeout 5 {FIP}::new/',
+    ),
+    'apt-cacher-ng': append(
+        '/etc/apt-cacher-ng/acng.conf',
+        'ReportPage: new.html',
+        f'{CURL} --fail http://{FIP}:3142/new.html',
+    ),
+    'mumble': append('/etc/mumble-server.ini', '; changed')
+    if stock.RELEASE == '12'
+    else append('/etc/mumble/mumble-server.ini', '; changed'),
+    'icinga2': append('/etc/icinga2/constants.conf', 'const Changed = true'),
+    'pure-ftpd': append(
+        '/etc/pure-ftpd/conf/MaxClientsNumber',
+        '77',
+        f'{CURL} --verbose --user a:word ftp://{FIP}/ 2>&1 | grep "of 77 allowed"',
+    ),
+    'opensmtpd': append(
+        '/etc/smtpd.conf',
+        'listen on 0.0.0.0 port 2525',
+        f'{CURL} smtp://{FIP}:2525 --request NOOP',
+    ),
+    'netatalk': append('/etc/netatalk/afp.conf', '; changed'),
+    'podman': append('/etc/systemd/system/shop.service', '# changed'),
+    'compose': append('/opt/shop/docker-compose.yml', '# changed'),
+}

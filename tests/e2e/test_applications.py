@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from applications import APPLICATIONS, COMPOSE, FIP, MEMCACHED, PHP, Application
+from applications import APPLICATIONS, CHANGES, COMPOSE, FIP, MEMCACHED, PHP, Application
 from lib import TOP, report
 from machines import CONFIG, StockMachines
 from test_service import CLUSTER
@@ -28,6 +28,7 @@ groups = (
   { name = "other"; resources = ( { type = "fip"; name = "ip"; address = "10.0.0.99/24"; } ); } );
 '''
 FREEZE_REPORTED_S = 30
+FOLLOWED_S = 10
 WRITE_REPORTED_S = 60
 # A file counts after 10 s, and the observer looks every 5 s.
 WRITE_JUDGED_S = 20
@@ -122,6 +123,18 @@ class Service:
         node = self.owner if self.app.read_on_owner else 'n3'
         for number in self.records if self.app.write else [0]:
             self.c.wait_for(node, f'N={number}\n{self.app.read}')
+
+    def change(self):
+        """Changes the configuration on the owner, and gives the standby the promised time."""
+        self.c.run(self.owner, CHANGES[self.name].edit)
+        changed_at = time.monotonic()
+        self.c.run(self.owner, f'holdfast service restart {self.group}')
+        self.see_change()
+        time.sleep(max(0, changed_at + FOLLOWED_S - time.monotonic()))
+
+    def see_change(self):
+        change = CHANGES[self.name]
+        self.c.wait_for(self.owner if change.on_owner else 'n3', change.seen)
 
     def move(self):
         self.c.run(self.owner, f'holdfast group move {self.group} {self.standby()}')
@@ -238,6 +251,7 @@ def test_application(pair, name):
     c.wait_healthy()
     assert not s.count_alarms()
 
+    s.change()
     s.write()
     if s.app.data or s.app.later:
         c.cut_power(s.owner, f'/var/lib/holdfast-data/{s.group}-disk')
@@ -247,6 +261,7 @@ def test_application(pair, name):
         s.records.pop()
     failed, s.owner = s.owner, s.standby()
     c.wait_group(s.owner, s.group, current=[s.owner])
+    s.see_change()
     s.read()
     s.write()
     c.boot(failed)
@@ -394,6 +409,39 @@ def test_check_gets_no_ban(trio):
     trio.run(s.owner, 'grep "New connection" /var/log/mumble-server/*.log')
     trio.run(s.owner, '! grep "Global ban" /var/log/mumble-server/*.log')
     assert not s.count_alarms()
+
+
+def test_nginx_serves_the_same_after_a_power_cut(trio):
+    """A key that only root can read, and the floating IP in `listen`, must not keep the confined
+    test of the configuration from passing. The certificate is renewed as Certbot does it."""
+    c, s = trio, Service(trio, 'nginx')
+    s.add('--isolate')
+    c.run(
+        s.owner,
+        f'''mkdir -p /etc/letsencrypt/{{archive,live}}/a /srv/a/public; cd /etc/letsencrypt
+        chmod 700 archive live; echo secure >/srv/a/public/index.html
+        echo 'server {{ listen {FIP}:443 ssl; root /srv/a/public;
+            ssl_certificate /etc/letsencrypt/live/a/cert.pem;
+            ssl_certificate_key /etc/letsencrypt/live/a/key.pem; }}' >/root/site''',
+    )
+    for number in 1, 2:
+        c.run(
+            s.owner,
+            f'''cd /etc/letsencrypt/live/a; to=../../archive/a
+            openssl req -x509 -newkey ed25519 -nodes -subj /CN=issue{number} \\
+                -keyout $to/key{number}.pem -out $to/cert{number}.pem
+            ln -sf $to/key{number}.pem key.pem; ln -sf $to/cert{number}.pem cert.pem
+            cp -n /root/site /etc/nginx/sites-enabled/a || true; systemctl reload nginx''',
+        )
+        c.wait_for(s.standby(), f'readlink -e /etc/letsencrypt/live/a/cert.pem | grep t{number}')
+    c.run(s.owner, 'echo wrong >/etc/nginx/conf.d/a.conf')
+    c.wait_for('n3', '(holdfast status || true) | grep "fails its test"')
+    c.run(s.owner, 'rm /etc/nginx/conf.d/a.conf')
+    s.change()
+    c.die(s.owner)
+    s.see_change()
+    output = c.wait_for('n3', f'curl --insecure --verbose https://{FIP}/')
+    assert 'issue2' in output and 'secure\n' in output, output
 
 
 def test_rsyslog_starts_after_a_reboot_of_the_standby(pair):

@@ -6,56 +6,19 @@ import json
 
 import pytest
 
-from test_service import ADD, CLUSTER, SERVER
-from test_service_add import Hosts
+from standby import AS_SHOP, CERTIFICATE, CHECK, DROP_IN, PROFILE, Standby
+from test_service import CLUSTER, SERVER
 
 pytestmark = [pytest.mark.root, pytest.mark.netns]
 
-CHECK = 'holdfast service check app'
 SYNC_OLDER = 'holdfast service sync app'
 # Most tests damage the standby, whose files are then the newer ones.
 SYNC = f'{SYNC_OLDER} --replace-newer'
-PROFILE = '/etc/holdfast/profiles/app.conf'
-DROP_IN = '/etc/systemd/system/app.service.d/a.conf'
-# The test fails with the text that follows "error" in the configuration, and tries to write.
-TEST = 'touch /var/written /run/written 2>/dev/null; ! grep ^error /etc/shop/main'
-AS_SHOP = 'setpriv --reuid shop --regid shop --clear-groups'
-CERTIFICATE = '-----BEGIN CERTIFICATE-----\n{}\n'
-
-
-class Standby(Hosts):
-    def add_service(self, lines=''):
-        keys = f'configuration = [ "/etc/shop" ]; test = [ "/bin/sh", "-c", "{TEST}" ];'
-        self.write_on_hosts(PROFILE, f'units = [ "app.service" ];\n{keys}\n')
-        self.write_on_hosts('/etc/shop/main', 'certificate "/etc/ssl/shop/live.pem";\n')
-        self.install_unit(f'ExecStart={SERVER} 8080\n{lines}')
-        self.run('n1', f'systemctl start app; {ADD} --isolate --yes --local-data')
-
-    def findings(self, *kinds):
-        """Returns the texts of the unaccepted findings; by default, of all but the notes."""
-        kinds = kinds or ('obstacle', 'difference')
-        result = json.loads(self.run('n3', f'{CHECK} --json || true'))
-        assert result['complete'], result
-        found = [f for f in result['findings'] if not f['accepted']]
-        return [f['text'] for f in found if f['kind'] in kinds]
-
-    def problems(self, code):
-        problems = self.status('n3')['verdict']['problems']
-        return ''.join(problem['message'] for problem in problems if problem['code'] == code)
-
-    def wait_problem(self, code, text):
-        """Waits for a problem with the text, or for none if the text is empty."""
-        self.wait(
-            f'{code}: {text or "none"}',
-            lambda: text in self.problems(code) if text else not self.problems(code),
-            90,
-        )
 
 
 @pytest.fixture
 def c(use_cluster):
-    config = CLUSTER.replace(' stall_timeout = "1s";', '')
-    return use_cluster(Standby(3)).up().create_cluster(config)
+    return use_cluster(Standby(3)).start_cluster()
 
 
 @pytest.mark.slow
@@ -183,7 +146,9 @@ def test_script_of_the_command_is_compared(c):
     c.write('n1', '/srv/worker/run', 'exec sleep infinity\n')
     c.install_unit('ExecStart=/bin/sh /srv/worker/run')
     c.run('n1', 'systemctl start app; holdfast service add app --isolate --yes --local-data')
+    c.stop_following()
     assert '/srv/worker/run is missing' in c.findings()
+    assert c.findings('obstacle') == ['app.service: its script /srv/worker/run is missing']
     c.run('n1', f'{SYNC} /srv/worker/run --yes; {CHECK}; holdfast group move app n2')
 
     # The file may be one that the service keeps changing.
@@ -234,6 +199,7 @@ def test_service_without_a_profile_or_a_port(c):
         'ExecStart=tail -f /etc/worker.ini\nEnvironmentFile=/etc/default/worker\nUser=shop'
     )
     c.run('n1', 'systemctl start app; holdfast service add app --isolate --yes')
+    c.stop_following()
     c.run('n1', 'echo a >/etc/worker.ini; chmod 600 /etc/default/worker')
     c.run('n2', "sed -i '/^Package: coreutils$/,/^$/ s/^Version: /&9:/' /var/lib/dpkg/status")
     # The end of the terminal would kill a process that has not left its session yet.

@@ -6,7 +6,7 @@ import pytest
 
 from machines import StockMachines
 from test_service import CLUSTER
-from test_standby import Standby
+from standby import Standby
 
 pytestmark = [pytest.mark.root, pytest.mark.stock, pytest.mark.apps]
 
@@ -72,7 +72,7 @@ def test_apache(use_cluster):
     c.apt_install('apache2 ssl-cert', ['n1', 'n2'])
     c.on_hosts('a2enmod ssl; a2ensite default-ssl')
     c.run('n1', 'holdfast service add apache2 --address 10.0.0.100/24 --isolate --yes')
-    c.wait_problem('standby-differs', '/etc/ssl/certs/ssl-cert-snakeoil.pem differs')
+    c.wait('one certificate', lambda: len(set(c.on_hosts('cat /etc/ssl/certs/*snakeoil.pem'))) == 1)
 
     # The end of the terminal would hang up a server that has not yet left its session.
     c.run('n2', 'setsid --wait apache2ctl graceful')
@@ -98,6 +98,7 @@ def test_stock_packages_match_their_standby(use_cluster):
         c.run('n1', add.format(f'{unit} --check none'))
         assert 'each node has generated its own' in c.run('n1', f'holdfast service check {unit}')
 
+    c.stop_following('nsd')
     c.run('n1', 'echo >>/etc/nsd/nsd.conf; touch -d tomorrow /etc/nsd/nsd_server.pem')
     output = c.run('n1', 'holdfast service check nsd', status=1)
     assert 'nsd.conf differs' in output and 'nsd_server.pem differs' in output, output

@@ -152,6 +152,7 @@ def check_concurrent_change(c, b):
 
 def copy_file_to_standby(c, b, owner):
     standby = 'n2' if owner == 'n1' else 'n1'
+    c.run(owner, 'holdfast set nginx follow_owner=false --yes')
     c.write(owner, '/etc/nginx/conf.d/new.conf', '# new\n')
     b.open_service('nginx')
     b.click('Compare')
@@ -160,6 +161,7 @@ def copy_file_to_standby(c, b, owner):
     b.click(f'Copy from {owner}')
     b.confirm('Copy', f'holdfast service sync nginx --from={owner}')
     c.run(standby, 'test -e /etc/nginx/conf.d/new.conf')
+    c.run(owner, 'holdfast set nginx follow_owner=true --yes')
 
 
 def find_drill_in_chart(b):

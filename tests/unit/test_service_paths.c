@@ -333,9 +333,16 @@ TEST(nothing_changes_without_a_backup_and_the_right_content, setup, root_scratch
 	assert_has(sync_path("private/key", foreign), "does not exist");
 	expect_private_untouched();
 
-	shell_in_scratch("truncate -s %zu etc/large", CONTENT_MAX + 1);
-	assert_has(sync_path("etc/large", make_entry("file", 0644)), "backup");
-	shell_in_scratch("test $(stat -c %%s etc/large) = %zu", CONTENT_MAX + 1);
+	shell_in_scratch("echo own >etc/file; touch state/service-backups");
+	assert_has(sync_path("etc/file", make_entry("file", 0644)), "cannot create");
+	assert_string_equal(scratch_read("etc/file"), "own\n");
+}
+
+TEST(large_file_has_a_whole_backup, setup, root_scratch_remove)
+{
+	shell_in_scratch("truncate -s %zu large; echo end >>large; cp large etc", CONTENT_MAX);
+	assert_string_equal(sync_path("etc/large", make_entry("file", 0644)), "");
+	shell_in_scratch("cmp large state/service-backups/*/srv/test/etc/large");
 }
 
 TEST(nothing_is_written_through_a_linked_directory, setup, root_scratch_remove)

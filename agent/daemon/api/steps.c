@@ -187,7 +187,8 @@ void method_unit_step(struct varlink_call *call, json_t *parameters, void *userd
 		standby_check_describe_unit(api->ctx, field_get_string(parameters, "unit"));
 
 	/* Each standby asks for the description twice a minute (G16c), and a copy is polled. */
-	if (strncmp(field_get_string(parameters, "step"), "describe", strlen("describe")) != 0)
+	if (strncmp(field_get_string(parameters, "step"), "describe", strlen("describe")) != 0 &&
+	    !field_equals(parameters, "step", "announce-files"))
 		api_log_command(call);
 	json_t *added = json_pack("{s:o, s:s}", "context", context, "run_directory",
 				  api->ctx->config->run_directory);

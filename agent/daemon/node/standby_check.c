@@ -183,6 +183,8 @@ void standby_check_apply_event(struct standby_check *check, const struct event *
 		for (d = check->differences; d < check->differences + STANDBY_DIFFERENCES_MAX; d++)
 			if (d->node == event->origin)
 				*d->text = '\0';
+	if (event->id == EVENT_FILES_COPIED && event->origin == check->ctx->self)
+		standby_check_repeat(check);
 	while (topic < STANDBY_TOPIC_COUNT_ && event->id != topics[topic].begins &&
 	       event->id != topics[topic].ends)
 		topic++;

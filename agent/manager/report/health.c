@@ -1080,6 +1080,12 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 		check_leak(input, &input->groups[g], ret);
 		check_standby_differences(input, &input->groups[g], ret);
 		check_return_route(&input->groups[g], ret);
+		if (input->groups[g].unfollowed)
+			health_add(
+				ret, PROBLEM_FILES_UNFOLLOWED, input->groups[g].name,
+				"the standbys of group %s do not copy its files\n"
+				"To keep them in step: holdfast set resource:%s follow_owner=true",
+				input->groups[g].name, input->groups[g].unfollowed);
 		if (input->groups[g].local_data)
 			health_add(ret, PROBLEM_LOCAL_DATA, input->groups[g].name,
 				   "group %s has separate data on each node (local_data)",

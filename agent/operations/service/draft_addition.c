@@ -209,14 +209,16 @@ static void add_unit(struct addition *a, const struct service_unit *unit, enum m
 	unsigned int start_s = to_seconds(in->start_limit_us),
 		     stop_s = to_seconds(in->stop_limit_us);
 	bool is_main = strcmp(unit->unit, in->unit) == 0, has_limits = start_s && stop_s;
+	bool follows = in->follow_owner && unit_name_has_type(unit->unit, ".service");
 	/* clang-format off */
 	json_t *keys = json_pack(
-		"{s:s, s:o*, s:o*, s:o*, s:o*, s:O*, s:o*, s:O*, s:o*, s:o*, s:s*}",
+		"{s:s, s:o*, s:o*, s:o*, s:o*, s:o*, s:O*, s:o*, s:O*, s:o*, s:o*, s:s*}",
 		"unit", unit->unit,
 		"isolate_on_quorum_loss",
 			encode_flag(mode == MODE_ISOLATE || mode == MODE_BEST_EFFORT),
 		"best_effort_isolation", encode_flag(mode == MODE_BEST_EFFORT),
 		"read_only_shares", encode_flag(mode == MODE_ISOLATE && in->read_only_shares),
+		"follow_owner", encode_flag(follows),
 		"local_data", encode_flag(is_main && in->local_data),
 		"local_directories", is_main ? in->local_directories : NULL,
 		"clone", encode_flag(mode == MODE_CLONE),

@@ -69,19 +69,24 @@ void service_resolve_units(struct service *s, json_t *names)
 void service_choose_identity(struct service *s)
 {
 	const json_t *status = s->op->status, *node;
+	bool all_follow = true;
 	uint64_t id;
 
 	field_each (node, status, "nodes") {
 		const char *name = field_get_string(node, "name");
+		struct capabilities can = {};
 
 		if (field_get_bool(node, "keyless"))
 			continue;
-		if (field_equals(node, "status", "Offline") ||
-		    !message_decode(capabilities,
-				    service_try_step(s, name, "", "describe-version", NULL))
-			     .records_services)
+		if (!field_equals(node, "status", "Offline"))
+			can = message_decode(
+				capabilities,
+				service_try_step(s, name, "", "describe-version", NULL));
+		if (!can.records_services)
 			return;
+		all_follow &= can.follows_owner;
 	}
+	s->request.follow_owner = all_follow;
 	if (getrandom(&id, sizeof id, 0) == sizeof id)
 		s->request.service_id = message_format("%016" PRIx64, id);
 }

@@ -2,12 +2,16 @@
 /* Describes files for the comparison, and converts these descriptions for other nodes. */
 #include "agent/operations/steps/standby.h"
 #include "lib/util/file.h"
+#include "lib/util/hash.h"
 #include "lib/util/hex.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
+#include <nettle/sha2.h>
 #include <pwd.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 static const char *const type_names[] = {
@@ -19,6 +23,26 @@ void fingerprint_data(const void *data, size_t n, char ret[static FINGERPRINT_SI
 
 	digest_sha256(data, n, digest);
 	hex_encode(digest, DIGEST_BYTES / 2, ret);
+}
+
+bool fingerprint_range(int fd, off_t offset, uint64_t size, char ret[static FINGERPRINT_SIZE])
+{
+	uint8_t buffer[1 << 16];
+	struct sha256_ctx sha;
+
+	sha256_init(&sha);
+	while (size) {
+		const ssize_t n = pread(fd, buffer, MIN(size, sizeof buffer), offset);
+
+		if (n <= 0)
+			return false;
+		sha256_update(&sha, (size_t)n, buffer);
+		offset += n;
+		size -= (size_t)n;
+	}
+	sha256_digest(&sha, DIGEST_BYTES, buffer);
+	hex_encode(buffer, DIGEST_BYTES / 2, ret);
+	return true;
 }
 
 void fingerprint_json(const json_t *value, char ret[static FINGERPRINT_SIZE])
@@ -38,22 +62,60 @@ static void set_account(char ret[static LOGIN_NAME_MAX], const char *name, json_
 		(void)snprintf(ret, LOGIN_NAME_MAX, "#%lld", id);
 }
 
+void account_require_answer(const void *account)
+{
+	if (!account && (errno == EAGAIN || errno == EIO || errno == ETIMEDOUT))
+		step_fail("the directory service has not answered");
+}
+
+/* Most files of a tree have one owner, and each query may go to a directory service. */
+static void name_owners(const struct stat *st, struct entry *entry)
+{
+	static struct entry last;
+	static uid_t uid;
+	static gid_t gid;
+
+	if (!*last.user || uid != st->st_uid) {
+		const struct passwd *user;
+
+		errno = 0;
+		user = getpwuid(uid = st->st_uid);
+		account_require_answer(user);
+		set_account(last.user, user ? user->pw_name : NULL, uid);
+	}
+	if (!*last.group || gid != st->st_gid) {
+		const struct group *group;
+
+		errno = 0;
+		group = getgrgid(gid = st->st_gid);
+		account_require_answer(group);
+		set_account(last.group, group ? group->gr_name : NULL, gid);
+	}
+	memcpy(entry->user, last.user, sizeof last.user);
+	memcpy(entry->group, last.group, sizeof last.group);
+}
+
 static struct entry make_entry(enum entry_type type, const struct stat *st, const char *content)
 {
-	const struct passwd *user = getpwuid(st->st_uid);
-	const struct group *group = getgrgid(st->st_gid);
 	/* A copy of another account's file must not gain the set-user-ID bit. */
 	struct entry entry = {.type = type,
 			      .mode = st->st_mode &
 				      (S_ISDIR(st->st_mode) ? ALLPERMS : ACCESSPERMS)};
 	json_auto_t *sendable = json_string(content);
 
-	set_account(entry.user, user ? user->pw_name : NULL, st->st_uid);
-	set_account(entry.group, group ? group->gr_name : NULL, st->st_gid);
+	name_owners(st, &entry);
 	if (!sendable || strlen(content) >= sizeof entry.content)
 		return (struct entry){0};
 	memcpy(entry.content, content, strlen(content));
 	return entry;
+}
+
+int place_open_file(const struct place *place, struct stat *ret)
+{
+	_cleanup_close_ int fd = openat(place->directory, place->name,
+					O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+
+	return fd < 0 || fstat(fd, ret) < 0 || !S_ISREG(ret->st_mode) ? -1 : TAKE_FD(fd);
 }
 
 struct entry entry_read(const struct place *place, struct content *ret)
@@ -72,10 +134,8 @@ struct entry entry_read(const struct place *place, struct content *ret)
 		return make_entry(ENTRY_LINK, &st, text);
 	if (!S_ISREG(st.st_mode))
 		return (struct entry){0};
-	fd = openat(place->directory, place->name,
-		    O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
-	if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode) ||
-	    file_read_all(fd, CONTENT_MAX, &content.data, &content.n) < 0)
+	fd = place_open_file(place, &st);
+	if (fd < 0 || file_read_all(fd, CONTENT_MAX, &content.data, &content.n) < 0)
 		return (struct entry){0};
 	fingerprint_data(content.data, content.n, text);
 	if (content.n == CONTENT_MAX)
@@ -85,6 +145,41 @@ struct entry entry_read(const struct place *place, struct content *ret)
 		content.data = NULL;
 	}
 	return make_entry(ENTRY_FILE, &st, text);
+}
+
+struct entry entry_read_whole(const struct place *place)
+{
+	_cleanup_close_ int fd = -1;
+	char fingerprint[FINGERPRINT_SIZE];
+	struct stat st;
+
+	if (fstatat(place->directory, place->name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
+	    !S_ISREG(st.st_mode))
+		return entry_read(place, NULL);
+	fd = place_open_file(place, &st);
+	if (fd < 0 || !fingerprint_range(fd, 0, (uint64_t)st.st_size, fingerprint))
+		return (struct entry){0};
+	return make_entry(ENTRY_FILE, &st, fingerprint);
+}
+
+uint64_t entry_stamp(const struct stat *st)
+{
+	const int64_t fields[] = {(int64_t)st->st_ino, st->st_size,	    st->st_mode,
+				  st->st_mtim.tv_sec,  st->st_mtim.tv_nsec, st->st_ctim.tv_sec,
+				  st->st_ctim.tv_nsec};
+
+	return hash64(HASH64_INIT, fields, sizeof fields);
+}
+
+uint64_t entry_read_stamp(const struct standby *s, const char *path)
+{
+	_cleanup_(place_close) struct place p = {.directory = -1};
+	struct stat st;
+
+	if (place_open(s->mounts, path, &p) < 0 ||
+	    fstatat(p.directory, p.name, &st, AT_SYMLINK_NOFOLLOW) < 0)
+		return 0;
+	return entry_stamp(&st);
 }
 
 struct entry entry_read_path(const struct standby *s, const char *path, struct content *ret)
@@ -105,6 +200,20 @@ bool entry_equal(const struct entry *a, const struct entry *b)
 {
 	return a->type == b->type && a->mode == b->mode && strcmp(a->user, b->user) == 0 &&
 	       strcmp(a->group, b->group) == 0 && strcmp(a->content, b->content) == 0;
+}
+
+bool entry_admits_more(const struct entry *ours, const struct entry *theirs)
+{
+	mode_t allowed = theirs->mode & S_IRWXO;
+
+	if (ours->type != ENTRY_DIRECTORY || theirs->type != ENTRY_DIRECTORY)
+		return false;
+	if (strcmp(ours->user, theirs->user) != 0 && strcmp(ours->user, "root") != 0)
+		return true;
+	allowed |= allowed << 3; /* Our group may do what all accounts may do there. */
+	if (strcmp(ours->group, theirs->group) == 0)
+		allowed |= theirs->mode & S_IRWXG;
+	return ours->mode & (S_IRWXG | S_IRWXO) & ~allowed;
 }
 
 /* ---- lists ---- */

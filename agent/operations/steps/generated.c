@@ -15,9 +15,9 @@
 /* A package's script runs at most this long after the package was unpacked. */
 #define INSTALLATION_S 600
 
-static bool is_placeholder(const struct file *file)
+bool generated_is_placeholder(const char *path)
 {
-	return fnmatch(PLACEHOLDERS, file->path, FNM_EXTMATCH | FNM_PATHNAME) == 0;
+	return fnmatch(PLACEHOLDERS, path, FNM_EXTMATCH | FNM_PATHNAME) == 0;
 }
 
 /* Most clients of STARTTLS accept any certificate, but those of these ports remember theirs. */
@@ -36,7 +36,7 @@ static bool has_tls_port(const char *unit)
 static bool is_placeholder_served(const struct standby *s, const struct file_list *list)
 {
 	for (size_t i = 0; i < list->n; i++)
-		if (list->files[i]->has_key && !is_placeholder(list->files[i]) &&
+		if (list->files[i]->has_key && !generated_is_placeholder(list->files[i]->path) &&
 		    !list->files[i]->generated)
 			return false;
 	return has_tls_port(s->unit);
@@ -76,6 +76,6 @@ void generated_mark_files(const struct standby *s, const struct file_list *list)
 			manifest_for_each_line(s, list, look_for_name, file);
 	}
 	for (size_t i = 0; i < list->n; i++)
-		if (is_placeholder(list->files[i]) && list->files[i]->referenced)
+		if (generated_is_placeholder(list->files[i]->path) && list->files[i]->referenced)
 			list->files[i]->generated = !is_placeholder_served(s, list);
 }

@@ -4,7 +4,7 @@
  * a path to that list: through the cluster's configuration, a profile, the unit, a package, or a
  * file that only root can change.
  */
-#include "agent/operations/steps/standby.h"
+#include "agent/operations/steps/watch.h"
 #include "lib/util/local_path.h"
 
 #include <dirent.h>
@@ -83,6 +83,8 @@ static void enqueue_matches(struct collection *c, const char *pattern, enum orig
 	_cleanup_(globfree) glob_t paths = {0};
 	char real[PATH_MAX];
 
+	if (strpbrk(pattern, "*?["))
+		watch_pattern(c->s, pattern);
 	/* A pattern without a match is kept, because it matters who could create one. */
 	if (local_path_resolve(c->s->mounts, pattern, real))
 		(void)glob(pattern, GLOB_NOESCAPE | GLOB_NOCHECK, NULL, &paths);
@@ -112,16 +114,31 @@ static bool is_packaged(const char *path)
 	return local_path_is_in_any(directories, path) && strncmp(path, "/usr/local/", 11) != 0;
 }
 
+#define LEFTOVERS "@(.*.sw?|.git|*~|*.dpkg-*|*.ucf-*|*.rpmnew|*.rpmsave)"
+
+bool manifest_is_leftover(const char *name)
+{
+	/* The patterns are slow, and most names of a large tree cannot match them. */
+	const char *suffix = strrchr(name, '.') ?: "";
+
+	if (*name != '.' && !strchr(name, '~') && !strchr(suffix, '-') &&
+	    strncmp(suffix, ".rpm", 4) != 0)
+		return strcmp(suffix, ".log") == 0;
+	return fnmatch(LEFTOVERS, name, FNM_EXTMATCH) == 0 || strcmp(suffix, ORIGINAL_SUFFIX) == 0;
+}
+
 /* The versions of the packages stand for their files. */
 static bool is_excluded(const struct collection *c, const char *path)
 {
-	static const char leftovers[] = "*@(/.*.sw?|/.git|~|.dpkg-*|.ucf-*|.rpmnew|.rpmsave)";
+	static const char leftovers[] = "*/" LEFTOVERS;
 	static const char transient[] = "@(/dev|/proc|/run|/sys|/tmp)";
 	static const char logs_and_caches[] = "@(/var/cache|*/log|*/logs|*.log)";
 	const int flags = FNM_EXTMATCH | FNM_LEADING_DIR;
 
 	if (strlen(path) > PATH_LENGTH_MAX || fnmatch(leftovers, path, flags) == 0 ||
 	    fnmatch(transient, path, flags) == 0)
+		return true;
+	if (c->s->following.self && local_path_is_in_any(c->s->local_directories, path))
 		return true;
 	if (is_added(c, path))
 		return false;
@@ -158,6 +175,35 @@ void manifest_find_references(char *text,
 			if (*word == '/' && word[1] != '/')
 				found(word, includes, userdata);
 			includes &= *word != '/';
+		}
+	}
+}
+
+/* These are the words of nginx, Apache, lighttpd, Caddy, H2O and the TFTP servers. */
+static void find_served_directories(const char *text, json_t *served)
+{
+	static const char keywords[] = "@(root|alias|*doc?(ument)?([-_])root|file.dir|"
+				       "tftp[-_]@(root|directory))";
+	_cleanup_free_ char *copy = check_alloc(strdup(text));
+	char *rest = copy, *line, *word;
+
+	while ((line = strsep(&rest, "\n"))) {
+		line[strcspn(line, "#")] = '\0';
+		for (char *statement; (statement = strsep(&line, ";{}"));) {
+			const char *keyword = NULL;
+			char *last = NULL;
+
+			while ((word = strsep(&statement, " \t\r\"'=:"))) {
+				if (*word == '/' && keyword)
+					last = word;
+				keyword = keyword ?: *word ? word : NULL;
+			}
+			if (!last || strpbrk(last, "$%*") ||
+			    fnmatch(keywords, keyword, FNM_EXTMATCH | FNM_CASEFOLD) != 0)
+				continue;
+			if (last[1] && last[strlen(last) - 1] == '/')
+				last[strlen(last) - 1] = '\0';
+			strings_add(served, last);
 		}
 	}
 }
@@ -265,6 +311,8 @@ static bool open_and_add_writers(struct collection *c, const char *path, enum or
 
 	if (r == -EXDEV || is_excluded_by(c, c->s->profile.not_configuration, p->path))
 		return false;
+	if (!exists && !is_excluded(c, path))
+		watch_pattern(c->s, path);
 	if (origin > INCLUDED)
 		return exists;
 	*writer = place_add_writers(*writer, &(struct stat){.st_uid = p->writer});
@@ -306,8 +354,11 @@ static void add_path(struct collection *c, const char *path, enum origin origin)
 	if (c->manifest->files.n > FILES_MAX || c->bytes > BYTES_MAX)
 		c->manifest->truncated = true;
 	follow_entry(c, &p, &entry, origin, place_add_writers(p.writer, &st) == ROOT_ONLY);
-	if (content.data && origin <= INCLUDED && place_add_writers(p.writer, &st) == ROOT_ONLY)
-		manifest_find_references(content.data, enqueue_reference, c);
+	if (!content.data || origin > INCLUDED || place_add_writers(p.writer, &st) != ROOT_ONLY)
+		return;
+	if (c->s->following.self)
+		find_served_directories(content.data, c->manifest->served);
+	manifest_find_references(content.data, enqueue_reference, c);
 }
 
 /* ---- the unit and its packages ---- */
@@ -380,6 +431,35 @@ static void enqueue_compose_files(struct collection *c)
 	enqueue_matches(c, unit_make_full_path(c->s->unit, ".env", pattern), SINGLE);
 }
 
+/*
+ * Returns the output of the query, which the caller frees. The last one still holds while dpkg's
+ * database is the same. If the package manager does not answer, only its paths are used.
+ */
+static char *query_packages(const struct collection *c, const json_t *command)
+{
+	const char *directory = c->s->run_directory ?: "";
+	const char *path = message_format("%s/packages-%s", directory, c->s->unit);
+	json_auto_t *last = *directory ? json_load_file(path, 0, NULL) : NULL, *next = NULL;
+	char *output = NULL;
+	struct stat st = {0};
+
+	(void)stat("/var/lib/dpkg/status", &st);
+	next = json_pack("{s:[o, I]}", "key", json_deep_copy(command),
+			 (json_int_t)entry_stamp(&st));
+	if (st.st_size && json_equal(json_object_get(last, "key"), json_object_get(next, "key")))
+		return check_alloc(strdup(field_get_string(last, "output")));
+	if (application_run(command, "nobody", COMMAND_TIMEOUT_US, false, &output)) {
+		if (*directory && json_object_set_new(next, "output", json_string(output)) == 0)
+			(void)json_dump_file(next, path, 0);
+		return output;
+	}
+	free(output);
+	if (!last && !c->s->profile.configuration)
+		step_fail("the package manager has not answered");
+	c->manifest->lacks_packages = true;
+	return check_alloc(strdup(field_get_string(last, "output")));
+}
+
 static void add_packages(struct collection *c, const char *file, const char *program, bool guess)
 {
 	json_auto_t *command = json_pack("[s, s, s, s, s, s]", "/bin/sh", "-c", QUERY_PACKAGES,
@@ -388,14 +468,13 @@ static void add_packages(struct collection *c, const char *file, const char *pro
 	char *line;
 
 	(void)json_array_extend(command, c->s->profile.packages);
-	if (!application_run(command, "nobody", COMMAND_TIMEOUT_US, false, &output))
-		step_fail("the package manager has not answered");
+	output = query_packages(c, command);
 	for (char *rest = output; (line = strsep(&rest, "\n"));) {
 		char *space = strchr(line, ' ');
 
 		if (*line == '/' && guess)
 			enqueue(c, line, SINGLE);
-		if (*line == '/' || !space)
+		if (*line == '/' || !space || c->manifest->lacks_packages)
 			continue;
 		*space = '\0';
 		(void)json_object_set_new(c->manifest->packages, line, json_string(space + 1));
@@ -439,10 +518,10 @@ void manifest_collect(const struct standby *s, struct manifest *ret)
 	json_auto_t *command = unit_list_start_words(s->unit);
 	bool guess = !s->profile.configuration;
 	struct collection c = {.s = s, .manifest = ret, .queue = queue};
-	char program[PATH_MAX];
+	char program[PATH_MAX], script[PATH_MAX];
 	const char *pattern;
 
-	*ret = (struct manifest){.packages = check_alloc(json_object())};
+	*ret = (struct manifest){.packages = check_alloc(json_object()), .served = json_array()};
 	for (char **path = s->compared_paths; path && *path; path++)
 		enqueue_tree(&c, *path);
 	c.n_added = c.n_visits;
@@ -453,6 +532,8 @@ void manifest_collect(const struct standby *s, struct manifest *ret)
 	enqueue_unit_files(&c, file);
 	find_program(strings_get(command, 0), program);
 	enqueue(&c, program, SINGLE);
+	if (s->following.self && unit_find_script(s->unit, script))
+		enqueue(&c, script, SINGLE);
 	for (size_t i = 1; i < json_array_size(command); i++)
 		enqueue_argument(&c, strings_get(command, i));
 	if (container_is_engine_unit(s->unit))
@@ -491,4 +572,5 @@ void manifest_free(const struct manifest *manifest)
 {
 	file_list_free(&manifest->files);
 	json_decref(manifest->packages);
+	json_decref(manifest->served);
 }

@@ -132,7 +132,7 @@ static void mark_finding(const struct standby *s, struct finding *finding, const
 	struct file_times here;
 	struct stat st;
 
-	if (!theirs || !read_nearest_status(s, finding->file->path, &st))
+	if (finding->has_versions || !theirs || !read_nearest_status(s, finding->file->path, &st))
 		return;
 	here = (struct file_times){timespec_to_us(st.st_mtim), timespec_to_us(st.st_ctim)};
 	finding->edit = compare_times(finding, S_ISDIR(st.st_mode), here, there);

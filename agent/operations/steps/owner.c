@@ -21,8 +21,11 @@
 
 json_t *account_describe(const char *name)
 {
-	const struct passwd *account = getpwnam(name);
+	const struct passwd *account;
 
+	errno = 0;
+	account = getpwnam(name);
+	account_require_answer(account);
 	return account ? json_pack("{s:I, s:I}", "uid", (json_int_t)account->pw_uid, "gid",
 				   (json_int_t)account->pw_gid)
 		       : json_object();
@@ -168,6 +171,7 @@ json_t *owner_describe(const struct standby *s, const json_t *input)
 json_t *owner_run_step(const struct standby *s, const char *step, json_t *input)
 {
 	static struct varlink_client *client;
+	static const char *connected_to = "";
 	const char *owner = s->source ?: s->owner;
 	json_auto_t *parameters =
 		json_pack("{s:s, s:s, s:o}", "unit", s->unit, "step", step, "input", input);
@@ -176,6 +180,10 @@ json_t *owner_run_step(const struct standby *s, const char *step, json_t *input)
 
 	if (!*owner)
 		return NULL;
+	if (strcmp(connected_to, owner) != 0) {
+		client = varlink_client_free(client);
+		connected_to = message_keep_text(owner);
+	}
 	if (!client && varlink_client_connect_host(s->socket, owner, errmsg, &client) < 0)
 		return NULL;
 	if (varlink_client_call(client, "UnitStep", json_incref(parameters), CALL_TIMEOUT_US,

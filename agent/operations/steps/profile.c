@@ -41,6 +41,8 @@ static const struct profile_key profile_keys[] = {
 	{"durability_user", TEXT},
 	{"configuration", PATHS},
 	{"not_configuration", PATHS},
+	{"content", PATHS},
+	{"names_host", PATHS},
 	{"packages", NAMES},
 	{"test", COMMAND},
 	{"rhel", VARIANT},

@@ -10,9 +10,11 @@
 #include "lib/util/file.h"
 #include "lib/util/local_path.h"
 
+#include <arpa/inet.h>
 #include <ctype.h>
 #include <errno.h>
 #include <linux/capability.h>
+#include <glob.h>
 #include <poll.h>
 #include <pwd.h>
 #include <string.h>
@@ -22,6 +24,8 @@
 #define POLL_MS		 25
 #define OUTPUT_MAX	 ((uint64_t)4 << 20)
 #define REQUIREMENTS_MAX 64
+#define SINKS_MAX	 16
+#define WORD_SEPARATORS	 " \t\n\"'`=<>,;:()[]"
 /* From here on, an exit status says which of systemd's preparations has failed. */
 #define EXIT_SYSTEMD_MIN 200
 
@@ -81,6 +85,10 @@ struct rehearsal {
 	sd_bus_message *request;
 	enum test_account account; /* of the test */
 	bool lacks_environment;	   /* the test has not got all environment files */
+	/* For a conclusive test: the files whose writes are discarded. Otherwise NULL. */
+	json_t *sinks;
+	bool shares_addresses; /* The test can bind to the node's addresses and resolve names. */
+	const char *excuse; /* the output of a test that has failed only in the sandbox, or NULL */
 };
 
 struct outcome {
@@ -387,6 +395,59 @@ static void restrict_system_calls(sd_bus_message *m)
 				    "AF_INET6", "AF_NETLINK");
 }
 
+/* A server's test may open its logs and its PID file for writing. */
+static void discard_writes(const struct rehearsal *r)
+{
+	_cleanup_(globfree) glob_t logs = {0};
+	const char *path;
+
+	(void)glob("/var/log/*/", 0, NULL, &logs);
+	for (size_t i = 0; i < logs.gl_pathc; i++)
+		(void)sd_bus_message_append(r->request, "(sv)", "TemporaryFileSystem", "a(ss)", 1,
+					    logs.gl_pathv[i], "mode=1777,size=1M");
+	each_string (path, r->sinks)
+		(void)sd_bus_message_append(r->request, "(sv)", "BindPaths", "a(ssbt)", 1,
+					    "/dev/null", path, 0, (uint64_t)0);
+}
+
+static void append_address_rule(sd_bus_message *m, const char *rule, int family,
+				const void *address, bool is_host)
+{
+	const size_t size = family == AF_INET ? sizeof(struct in_addr) : sizeof(struct in6_addr);
+
+	(void)sd_bus_message_open_container(m, 'r', "sv");
+	(void)sd_bus_message_append(m, "s", rule);
+	(void)sd_bus_message_open_container(m, 'v', "a(iayu)");
+	(void)sd_bus_message_open_container(m, 'a', "(iayu)");
+	(void)sd_bus_message_open_container(m, 'r', "iayu");
+	(void)sd_bus_message_append(m, "i", family);
+	(void)sd_bus_message_append_array(m, 'y', address, size);
+	(void)sd_bus_message_append(m, "u", (uint32_t)(is_host ? 8 * size : 0));
+	for (int i = 0; i < 4; i++)
+		(void)sd_bus_message_close_container(m);
+}
+
+static void allow_only_name_servers(sd_bus_message *m)
+{
+	_cleanup_free_ char *text = NULL;
+	struct in6_addr address = {0};
+	char word[INET6_ADDRSTRLEN];
+	size_t n;
+
+	append_address_rule(m, "IPAddressDeny", AF_INET, &address, false);
+	append_address_rule(m, "IPAddressDeny", AF_INET6, &address, false);
+	if (file_load("/etc/resolv.conf", OUTPUT_MAX, &text, &n, NULL) < 0)
+		return;
+	for (char *rest = text, *line; (line = strsep(&rest, "\n"));) {
+		if (sscanf(line, "nameserver %45s", word) != 1)
+			continue;
+		const int family = strchr(word, ':') ? AF_INET6 : AF_INET;
+
+		if (inet_pton(family, word, &address) == 1)
+			append_address_rule(m, "IPAddressAllow", family, &address, true);
+	}
+}
+
 /* A configuration can load code from any file, so the test counts as another account's program. */
 static void add_sandbox(const struct rehearsal *r, int output)
 {
@@ -394,7 +455,12 @@ static void add_sandbox(const struct rehearsal *r, int output)
 
 	restrict_files(r);
 	restrict_system_calls(m);
-	(void)sd_bus_message_append(m, "(sv)(sv)", "PrivateNetwork", "b", 1, "PrivateIPC", "b", 1);
+	(void)sd_bus_message_append(m, "(sv)(sv)", "PrivateNetwork", "b", !r->shares_addresses,
+				    "PrivateIPC", "b", 1);
+	if (r->shares_addresses)
+		allow_only_name_servers(m);
+	if (r->sinks)
+		discard_writes(r);
 	(void)sd_bus_message_append(m, "(sv)(sv)", "NoNewPrivileges", "b", 1, "LimitFSIZE", "t",
 				    OUTPUT_MAX);
 	(void)sd_bus_message_append(m, "(sv)", "CapabilityBoundingSet", "t",
@@ -533,19 +599,25 @@ static bool has_address(const char *text, const char *address)
 	return false;
 }
 
-static bool blames_sandbox(const struct rehearsal *r, const char *output)
+static bool blames_network(const char *output)
 {
 	/* Each server has its own words for a host name that it cannot resolve. */
 	static const char *const unresolved[] = {"name resolution",  "service not known",
 						 "not resolve",	     "to resolve",
 						 "failed resolving", "host not found"};
 
-	if (strstr(output, strerror(EROFS)) || strstr(output, strerror(EADDRNOTAVAIL)) ||
-	    strstr(output, strerror(ENETUNREACH)))
+	if (strstr(output, strerror(EADDRNOTAVAIL)) || strstr(output, strerror(ENETUNREACH)))
 		return true;
 	for (size_t i = 0; i < sizeof unresolved / sizeof *unresolved; i++)
 		if (strcasestr(output, unresolved[i]))
 			return true;
+	return false;
+}
+
+static bool blames_sandbox(const struct rehearsal *r, const char *output)
+{
+	if (strstr(output, strerror(EROFS)) || blames_network(output))
+		return true;
 	return r->account == TEST_AS_NOBODY &&
 	       (r->lacks_environment || strstr(output, strerror(EACCES)) ||
 		strstr(output, strerror(EPERM)));
@@ -562,7 +634,7 @@ static bool is_excused(const struct rehearsal *r, const char *output)
 	for (char **address = r->s->addresses; *address; address++)
 		if (has_address(output, *address))
 			return true;
-	while ((word = strsep(&rest, " \t\n\"'`=<>,;:()[]"))) {
+	while ((word = strsep(&rest, WORD_SEPARATORS))) {
 		if (*word != '/')
 			continue;
 		if (!local_path_resolve(r->s->mounts, word, real))
@@ -590,7 +662,8 @@ static struct finding *run_test(struct rehearsal *r, const json_t *command,
 	if (!o.started || (o.status >= EXIT_SYSTEMD_MIN && o.status != UINT8_MAX) ||
 	    lseek(output, 0, SEEK_SET) < 0 || file_read_all(output, OUTPUT_MAX, &text, &n) < 0)
 		return make_note(r->s, "the test of its configuration cannot be run");
-	if (o.status == 0 || is_excused(r, text))
+	r->excuse = o.status != 0 && is_excused(r, text) ? message_keep_text(text) : NULL;
+	if (o.status == 0 || r->excuse)
 		return NULL;
 	return make_finding(r->s, "its configuration fails the test",
 			    text + (n > DETAIL_MAX ? n - DETAIL_MAX : 0));
@@ -611,10 +684,29 @@ static struct finding *rehearse_test(struct rehearsal *r, const json_t *command,
 		return NULL;
 	if (!is_root || is_dynamic)
 		return run_test(r, command, TEST_AS_SERVICE);
+	if (r->sinks)
+		return run_test(r, command, TEST_AS_ROOT);
 	if (r->s->requested)
 		finding = run_test(r, command, TEST_AS_ROOT);
 	/* The administrator must also see, and be able to accept, what the periodic test finds. */
 	return finding ?: run_test(r, command, TEST_AS_NOBODY);
+}
+
+static bool is_any_word(const char *, const char *)
+{
+	return true;
+}
+
+/* systemd starts the interpreter in any case. A command that runs earlier may create the script. */
+static struct finding *check_script(const struct rehearsal *r)
+{
+	char path[PATH_MAX];
+
+	if (r->own_files || !unit_find_script(r->s->unit, path) || !is_local(r, path) ||
+	    access(path, F_OK) == 0 || errno != ENOENT ||
+	    unit_has_command(r->s->unit, "ExecStartPre", is_any_word))
+		return NULL;
+	return make_finding(r->s, message_format("its script %s is missing", path), "");
 }
 
 struct finding *rehearse_start(const struct standby *s, const struct manifest *manifest)
@@ -631,8 +723,65 @@ struct finding *rehearse_start(const struct standby *s, const struct manifest *m
 	inspect_file_view(&r);
 	finding = check_requirements(&r);
 	if (!finding)
-		finding = rehearse_settings(&r);
+		finding = rehearse_settings(&r) ?: check_script(&r);
 	if (finding || !json_array_size(test))
 		return finding;
 	return rehearse_test(&r, test, manifest->writer);
+}
+
+/* ---- the test before an automatic copy ---- */
+
+static void add_sink(struct rehearsal *r, const struct manifest *manifest, const char *path)
+{
+	_cleanup_(place_close) struct place p = {.directory = -1};
+
+	/* The test must still see the whole configuration. */
+	if (place_open(r->s->mounts, path, &p) >= 0 && entry_read(&p, NULL).type == ENTRY_FILE &&
+	    !file_list_find(&manifest->files, p.path) && json_array_size(r->sinks) < SINKS_MAX)
+		strings_add(r->sinks, p.path);
+}
+
+/* Returns whether the next test can get further than the one that has failed in the sandbox. */
+static bool widen_sandbox(struct rehearsal *r, const struct manifest *manifest)
+{
+	_cleanup_free_ char *copy = check_alloc(strdup(r->excuse));
+	const size_t n_sinks = json_array_size(r->sinks);
+
+	if (!r->shares_addresses && blames_network(r->excuse))
+		return r->shares_addresses = true;
+	for (char *rest = copy, *line, *word; (line = strsep(&rest, "\n"));) {
+		if (!strstr(line, strerror(EROFS)))
+			continue;
+		while ((word = strsep(&line, WORD_SEPARATORS)))
+			add_sink(r, manifest, word);
+	}
+	return json_array_size(r->sinks) > n_sinks;
+}
+
+/*
+ * As nobody, a test ends at the first private key. The owner therefore runs it as root, confined as
+ * for `service check`: root loads these very files there at the next reload anyway.
+ */
+enum test_result rehearse_test_conclusively(const struct standby *s,
+					    const struct manifest *manifest)
+{
+	json_auto_t *created = json_array(), *sources = json_array(), *sinks = json_array();
+	struct rehearsal r = {.s = s, .created = created, .sources = sources, .sinks = sinks};
+
+	if (!json_array_size(s->profile.test))
+		return TEST_PASSED;
+	inspect_file_view(&r);
+	if (r.own_files)
+		return TEST_INCONCLUSIVE;
+	add_sink(&r, manifest, unit_get_string(s->unit, SERVICE_INTERFACE, "PIDFile"));
+	do {
+		_cleanup_free_ struct finding *finding =
+			rehearse_test(&r, s->profile.test, manifest->writer);
+
+		if (finding)
+			return finding->kind == FINDING_OBSTACLE ? TEST_FAILED : TEST_INCONCLUSIVE;
+		if (!r.excuse)
+			return TEST_PASSED;
+	} while (widen_sandbox(&r, manifest));
+	return TEST_INCONCLUSIVE;
 }

@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/xattr.h>
@@ -59,9 +60,35 @@ const char *unit_make_full_path(const char *unit, const char *path, char ret[sta
 	return ret;
 }
 
+bool unit_find_script(const char *unit, char ret[static PATH_MAX])
+{
+	static const char interpreters[] =
+		"@(?(ba|da)sh|java|lua|node?(js)|perl|php|python|ruby)*([0-9.])";
+	json_auto_t *words = unit_list_start_words(unit);
+	size_t i = strcmp(basename(strings_get(words, 0)), "env") == 0;
+
+	if (fnmatch(interpreters, basename(strings_get(words, i++)), FNM_EXTMATCH) != 0)
+		return false;
+	/* Any other option may take an argument, or stand in place of a script. */
+	while (fnmatch("-@(+([BEIOsSuwx])|jar|[DX]?*)", strings_get(words, i), FNM_EXTMATCH) == 0)
+		i++;
+	if (strchr("-", *strings_get(words, i)) || strpbrk(strings_get(words, i), "$="))
+		return false;
+	return unit_make_full_path(unit, strings_get(words, i), ret);
+}
+
 bool path_is_mount_point(const char *path)
 {
 	return *path && is_mount_root(AT_FDCWD, path);
+}
+
+bool place_is_mount_point(const struct place *place)
+{
+	struct statx st;
+
+	return statx(place->directory, place->name, AT_SYMLINK_NOFOLLOW | AT_NO_AUTOMOUNT, 0,
+		     &st) == 0 &&
+	       st.stx_attributes & STATX_ATTR_MOUNT_ROOT;
 }
 
 void place_close(const struct place *place)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* The steps that check a standby (G16c). */
-#include "agent/operations/steps/standby.h"
+#include "agent/operations/steps/ledger.h"
+#include "agent/operations/steps/transfer.h"
 #include "include/config_mounts.h"
 #include "include/event.h"
 #include "lib/proc/cgroup.h"
@@ -19,14 +20,16 @@
 #define REPLY_BYTES  (40 * 1024)
 #define TIMES_BYTES  100 /* what newer_mark_findings() adds to a finding */
 #define ACCEPTED_MAX 4096
+#define FINDINGS_MAX 5000 /* The follower copies the rest of a large tree. */
 
 struct report {
 	const struct standby *s;
 	struct file_list theirs;
 	struct finding **findings;
 	size_t n;
-	json_t *accepted; /* the IDs */
-	bool compared;	  /* the owner has answered */
+	json_t *accepted;		/* the IDs */
+	struct divergences divergences; /* if the files are followed, and a command asks */
+	bool compared;			/* the owner has answered */
 };
 
 /* ---- findings ---- */
@@ -42,6 +45,14 @@ static json_t *load_accepted(const struct standby *s)
 	char path[PATH_MAX];
 
 	return json_load_file(get_accepted_path(s, path), 0, NULL) ?: check_alloc(json_array());
+}
+
+static void wake_follower(const struct standby *s)
+{
+	json_auto_t *input = json_pack("{s:b}", "returns_at_once", true);
+
+	if (s->following.self)
+		json_decref(watch_wake(s, input));
 }
 
 static json_t *accept_findings(const struct standby *s, const json_t *input)
@@ -63,6 +74,7 @@ static json_t *accept_findings(const struct standby *s, const json_t *input)
 	r = file_write_atomic(path, text, strlen(text), NULL);
 	if (r < 0)
 		step_fail("cannot write %s: %s", path, strerror(-r));
+	wake_follower(s);
 	return json_pack("{s:b}", "standby_changed", true);
 }
 
@@ -78,9 +90,9 @@ struct finding *finding_new(enum finding_kind kind, const char *format, ...)
 	return finding;
 }
 
-/* Takes ownership of `finding`. `subject` says what was compared, without naming a node. */
-static void add_finding(struct report *r, struct finding *finding, const char *subject,
-			const json_t *ours, const json_t *theirs)
+/* `subject` says what was compared, without naming a node. */
+static void make_finding_id(const char *subject, const json_t *ours, const json_t *theirs,
+			    char ret[static FINGERPRINT_SIZE])
 {
 	char states[2][FINGERPRINT_SIZE];
 	json_auto_t *all = NULL;
@@ -89,8 +101,27 @@ static void add_finding(struct report *r, struct finding *finding, const char *s
 	fingerprint_json(ours, states[0]);
 	fingerprint_json(theirs, states[1]);
 	swap = strcmp(states[0], states[1]) > 0;
-	all = json_pack("[s, s, s]", subject, states[swap], states[!swap]);
-	fingerprint_json(all, finding->id);
+	all = json_pack("[o, s, s]", status_string_to_json(subject), states[swap], states[!swap]);
+	fingerprint_json(all, ret);
+}
+
+bool standby_is_accepted(const struct standby *s, const char *path, const struct entry *ours,
+			 const struct entry *theirs)
+{
+	static json_t *accepted;
+	json_auto_t *our_state = entry_to_json(ours), *their_state = entry_to_json(theirs);
+	char id[FINGERPRINT_SIZE];
+
+	accepted = accepted ?: load_accepted(s);
+	make_finding_id(path, our_state, their_state, id);
+	return string_array_contains(accepted, id);
+}
+
+/* Takes ownership of `finding`. */
+static void add_finding(struct report *r, struct finding *finding, const char *subject,
+			const json_t *ours, const json_t *theirs)
+{
+	make_finding_id(subject, ours, theirs, finding->id);
 	finding->accepted = string_array_contains(r->accepted, finding->id) ||
 			    string_array_contains(r->accepted, finding->acceptance_id);
 	r->findings = check_alloc(reallocarray(r->findings, r->n + 1, sizeof(struct finding *)));
@@ -129,28 +160,12 @@ static json_t *finding_to_json(const struct finding *f)
 
 /* ---- differences ---- */
 
-/* Returns whether an account has a permission on our directory that it lacks on the owner's. */
-static bool admits_more_accounts(const struct entry *ours, const struct entry *theirs)
-{
-	mode_t allowed = theirs->mode & S_IRWXO;
-
-	if (ours->type != ENTRY_DIRECTORY || theirs->type != ENTRY_DIRECTORY)
-		return false;
-	if (strcmp(ours->user, theirs->user) != 0 && strcmp(ours->user, "root") != 0)
-		return true;
-	allowed |= allowed << 3; /* Our group may do what all accounts may do there. */
-	if (strcmp(ours->group, theirs->group) == 0)
-		allowed |= theirs->mode & S_IRWXG;
-	return ours->mode & (S_IRWXG | S_IRWXO) & ~allowed;
-}
-
 static const char *get_source_name(const struct standby *s)
 {
 	return s->source ?: "the owner";
 }
 
-/* Returns whether only root can enter one of the directories above `path` on this node. */
-static bool is_below_private_directory(const struct standby *s, const char *path)
+bool standby_is_below_private_directory(const struct standby *s, const char *path)
 {
 	_cleanup_free_ char *above = check_alloc(strdup(path));
 
@@ -174,14 +189,14 @@ static struct finding *describe_difference(const struct standby *s, const struct
 
 	f->file = file;
 	f->action = ACTION_REPLACE;
-	f->opens = admits_more_accounts(theirs, ours);
+	f->opens = entry_admits_more(theirs, ours);
 	if (ours->type == ENTRY_ABSENT) {
 		(void)snprintf(f->text, sizeof f->text, "%s is missing", path);
 		f->action = ACTION_ADD;
 	} else if (theirs->type == ENTRY_ABSENT) {
 		(void)snprintf(f->text, sizeof f->text, "%s is not on %s", path, source);
 		f->action = ACTION_REMOVE;
-	} else if (admits_more_accounts(ours, theirs)) {
+	} else if (entry_admits_more(ours, theirs)) {
 		(void)snprintf(f->text, sizeof f->text, "%s admits more accounts than on %s", path,
 			       source);
 		f->exposes = true;
@@ -203,8 +218,8 @@ static void compare_file(struct report *r, const struct file *own, const struct 
 
 	if (entry_equal(&ours, &file->entry))
 		return;
-	if (is_shared && (!admits_more_accounts(&ours, &file->entry) ||
-			  is_below_private_directory(r->s, file->path)))
+	if (is_shared && (!entry_admits_more(&ours, &file->entry) ||
+			  standby_is_below_private_directory(r->s, file->path)))
 		return;
 	finding = describe_difference(r->s, &ours, file);
 	if (is_shared)
@@ -260,6 +275,104 @@ static void compare_files(struct report *r, const struct file_list *ours)
 			compare_file(r, own, file);
 	}
 }
+
+/* ---- files that the standby follows (G16f) ---- */
+
+/* The versions know better than the times which node has the later edit. */
+static void apply_divergence(const struct divergence *d, struct finding *finding)
+{
+	if (d->verdict == VERDICT_IGNORE)
+		return;
+	finding->edit =
+		version_includes(d->theirs.version, d->ours.version) ? EDIT_NOT_HERE : EDIT_HERE;
+	finding->has_versions = true;
+	if (d->verdict == VERDICT_OWN)
+		finding->kind = FINDING_NOTE;
+	if (d->reason)
+		(void)snprintf(finding->text, sizeof finding->text, "%s %s", d->ours.path,
+			       d->reason);
+}
+
+/* Returns NULL for a path that needs no finding beyond those from the manifests. */
+static struct finding *add_content_finding(struct report *r, const struct divergence *d)
+{
+	const bool is_missing = d->theirs.flags & RECORD_UNAVAILABLE;
+	const struct entry theirs = is_missing ? (struct entry){0} : record_get_entry(&d->theirs);
+	struct entry ours = record_get_entry(&d->ours);
+	json_auto_t *our_state = NULL, *their_state = entry_to_json(&theirs);
+	json_auto_t *sendable = json_string(d->ours.path);
+	const bool is_open = d->theirs.flags & RECORD_ANCESTOR &&
+			     entry_admits_more(&ours, &theirs) &&
+			     !standby_is_below_private_directory(r->s, d->ours.path);
+	struct finding *finding;
+	struct file *file;
+
+	if ((d->verdict == VERDICT_IGNORE && !is_open) || !sendable ||
+	    file_list_find(&r->theirs, d->ours.path))
+		return NULL;
+	if (d->ours.flags & RECORD_UNAVAILABLE)
+		ours = entry_read_path(r->s, d->ours.path, NULL);
+	file = file_list_add(&r->theirs, d->ours.path);
+	file->entry = theirs;
+	/* A missing directory is no deletion, unless the administrator names it. */
+	file->guessed = is_missing;
+	our_state = entry_to_json(&ours);
+	finding = describe_difference(r->s, &ours, file);
+	if (is_open)
+		finding->action = ACTION_NONE;
+	add_finding(r, finding, file->path, our_state, their_state);
+	return finding;
+}
+
+static bool compare_ledgers(struct report *r)
+{
+	struct ledger ours = scan_refresh(r->s);
+	struct remote_ledger theirs;
+	const size_t n_configuration = r->n;
+
+	if (exchange_fetch(r->s, &ours, true, &theirs))
+		return false;
+	r->divergences = divergence_find_all(r->s, &ours, &theirs);
+	for (size_t i = 0; i < n_configuration; i++) {
+		const struct file *file = r->findings[i]->file;
+		const struct divergence *d =
+			file ? divergence_find(&r->divergences, file->path) : NULL;
+
+		if (d)
+			apply_divergence(d, r->findings[i]);
+	}
+	for (size_t i = 0; i < r->divergences.n && r->n < FINDINGS_MAX; i++) {
+		struct finding *finding = add_content_finding(r, &r->divergences.items[i]);
+
+		if (finding)
+			apply_divergence(&r->divergences.items[i], finding);
+	}
+	return true;
+}
+
+/*
+ * The follower reports these files itself, and at once. It may have missed one that no directory
+ * under its watch has, such as a new drop-in file, so both nodes look again.
+ */
+static void leave_to_follower(struct report *r)
+{
+	bool has_any = false;
+
+	for (size_t i = 0; i < r->n; i++) {
+		struct finding *finding = r->findings[i];
+
+		if (finding->action == ACTION_NONE || finding->file->guessed || finding->accepted ||
+		    finding->kind != FINDING_DIFFERENCE)
+			continue;
+		finding->kind = FINDING_NOTE;
+		has_any = true;
+	}
+	if (has_any)
+		json_decref(owner_run_step(r->s, "announce-files",
+					   json_pack("{s:b}", "returns_at_once", true)));
+}
+
+/* ---- packages and accounts ---- */
 
 static void compare_packages(struct report *r, const json_t *ours, json_t *theirs)
 {
@@ -435,6 +548,7 @@ static void report_free(const struct report *r)
 	free(r->findings);
 	file_list_free(&r->theirs);
 	json_decref(r->accepted);
+	divergences_free(&r->divergences);
 }
 
 static bool has_files_to_copy(const struct report *r)
@@ -472,27 +586,27 @@ static struct report make_report(const struct standby *s, bool with_obstacles)
 			    "failure", json_object_get(owner, "failure"), NULL);
 	} else {
 		compare_files(&r, &manifest.files);
+		if (s->following.self && s->requested)
+			r.compared = compare_ledgers(&r);
+		else if (s->following.self)
+			leave_to_follower(&r);
 		if (!has_files_to_copy(&r))
 			newer_record_match(s, began);
 		if (with_obstacles && has_finding(&r, FINDING_DIFFERENCE) &&
 		    !has_finding(&r, FINDING_RISK))
 			add_risk(&r, risk_ask_owner(s));
 	}
-	compare_packages(&r, manifest.packages, json_object_get(owner, "packages"));
+	if (!manifest.lacks_packages)
+		compare_packages(&r, manifest.packages, json_object_get(owner, "packages"));
 	compare_accounts(&r, json_object_get(owner, "accounts"));
 	return r;
 }
 
-/* Returns the text of the first unaccepted finding of a kind, which fits into an event. */
-static json_t *summarize_kind(const struct report *r, enum finding_kind kind)
+json_t *standby_summarize(const char *text, size_t n)
 {
-	const char *text = "";
 	char more[32] = "", summary[PATH_MAX];
-	size_t n = 0, room;
+	size_t room;
 
-	for (size_t i = 0; i < r->n; i++)
-		if (r->findings[i]->kind == kind && !r->findings[i]->accepted && n++ == 0)
-			text = r->findings[i]->text;
 	if (n > 1)
 		(void)snprintf(more, sizeof more, ", and %zu more", n - 1);
 	/* The end of a path says more than its beginning. */
@@ -501,6 +615,18 @@ static json_t *summarize_kind(const struct report *r, enum finding_kind kind)
 		text = strchr(text + 1, '/');
 	(void)snprintf(summary, sizeof summary, "%s%s", text, more);
 	return status_string_to_json(summary);
+}
+
+/* Of the unaccepted findings. */
+static json_t *summarize_kind(const struct report *r, enum finding_kind kind)
+{
+	const char *text = "";
+	size_t n = 0;
+
+	for (size_t i = 0; i < r->n; i++)
+		if (r->findings[i]->kind == kind && !r->findings[i]->accepted && n++ == 0)
+			text = r->findings[i]->text;
+	return standby_summarize(text, n);
 }
 
 /* For holdfastd, which shows these texts to all roles. A missing text is unknown. */
@@ -580,42 +706,9 @@ static void refuse_copies_into(const struct standby *s, const char *directory,
 	}
 }
 
-/* Returns why the unit would not start with this node's present files, or "". */
-static const char *find_start_obstacle(const struct standby *s)
-{
-	_cleanup_(manifest_free) struct manifest manifest = {0};
-	_cleanup_free_ struct finding *finding = NULL;
-
-	manifest_collect(s, &manifest);
-	finding = rehearse_start(s, &manifest);
-	return message_keep_text(finding && finding->kind == FINDING_OBSTACLE ? finding->text : "");
-}
-
 static json_t *rehearse_files(const struct standby *s, const json_t *)
 {
-	return message_json(rehearsal_report, .obstacle = find_start_obstacle(s));
-}
-
-struct copy_trial {
-	bool changes_units, has_passed; /* The latter is about the files before the copy. */
-	const char *obstacle;
-};
-
-static void reload_changed_units(const struct copy_trial *trial)
-{
-	if (trial->changes_units)
-		(void)sd_bus_call_method(unit_get_bus(), MANAGER_NAME, "/org/freedesktop/systemd1",
-					 MANAGER_NAME ".Manager", "Reload", NULL, NULL, "");
-}
-
-/* Files that pass on their own node can fail here, above all if only some of them are copied. */
-static bool may_keep_copies(const struct standby *s, void *userdata)
-{
-	struct copy_trial *trial = userdata;
-
-	reload_changed_units(trial);
-	trial->obstacle = trial->has_passed ? find_start_obstacle(s) : "";
-	return !*trial->obstacle;
+	return message_json(rehearsal_report, .obstacle = trial_find_obstacle(s));
 }
 
 /* Copies only what the preview has shown: a file that has changed since then has another ID. */
@@ -624,7 +717,7 @@ static json_t *sync_standby(const struct standby *s, const json_t *input)
 	_cleanup_(report_free) const struct report r = make_report(s, false);
 	_cleanup_(file_list_free) struct file_list wanted = {0};
 	const json_t *ids = field_get_array(input, "ids");
-	struct copy_trial trial = {0};
+	struct copy_trial trial;
 	char backup[PATH_MAX];
 
 	for (size_t i = 0; i < r.n; i++) {
@@ -633,7 +726,6 @@ static json_t *sync_standby(const struct standby *s, const json_t *input)
 		if (f->action == ACTION_NONE || !string_array_contains(ids, f->id))
 			continue;
 		file_list_add(&wanted, f->file->path)->entry = f->file->entry;
-		trial.changes_units |= strstr(f->file->path, "/systemd/") != NULL;
 	}
 	if (wanted.n != json_array_size(ids))
 		step_fail("%s. Repeat this command", r.compared ? "the files have changed meanwhile"
@@ -641,15 +733,14 @@ static json_t *sync_standby(const struct standby *s, const json_t *input)
 	for (size_t i = 0; i < r.n; i++)
 		if (r.findings[i]->exposes && !string_array_contains(ids, r.findings[i]->id))
 			refuse_copies_into(s, r.findings[i]->file->path, &wanted);
-	trial.has_passed =
-		strcmp(unit_get_string(s->unit, UNIT_INTERFACE, "LoadState"), "loaded") == 0 &&
-		!*find_start_obstacle(s);
-	if (!sync_apply(s, &wanted, may_keep_copies, &trial, backup)) {
-		reload_changed_units(&trial);
+	trial = trial_begin(s, &wanted);
+	if (!sync_apply(s, &wanted, trial_may_keep_copies, &trial, backup)) {
+		trial_reload_changed_units(&trial);
 		step_fail("the previous files were restored, because the service would not start "
 			  "with the copies (%s). Correct the files on %s, or copy all that differ",
 			  trial.obstacle, get_source_name(s));
 	}
+	wake_follower(s);
 	return json_pack("{s:s, s:b}", "backup", backup, "standby_changed", true);
 }
 
@@ -657,18 +748,26 @@ static const struct {
 	const char *name;
 	json_t *(*run)(const struct standby *s, const json_t *input);
 	bool requested;
+	bool is_brief; /* It runs many times, and needs neither systemd nor the profile. */
 } steps[] = {
-	{"summarize-standby", summarize_standby, false},
-	{"check-standby", check_standby, true},
-	{"sync-standby", sync_standby, true},
-	{"rehearse", rehearse_files, true},
-	{"accept-findings", accept_findings, true},
-	{"accept-risks", accept_risks, true},
-	{"find-setting", setting_find_address, true},
-	{"describe", owner_describe, false},
-	{"read-file", sync_read_file, false},
-	{"describe-risks", risk_describe, false},
-	{"describe-times", newer_read_times, false},
+	{"summarize-standby", .run = summarize_standby},
+	{"check-standby", .run = check_standby, .requested = true},
+	{"sync-standby", .run = sync_standby, .requested = true},
+	{"rehearse", .run = rehearse_files, .requested = true},
+	{"accept-findings", .run = accept_findings, .requested = true},
+	{"accept-risks", .run = accept_risks, .requested = true},
+	{"find-setting", .run = setting_find_address, .requested = true},
+	{"describe", .run = owner_describe},
+	{"read-file", .run = sync_read_file},
+	{"describe-risks", .run = risk_describe},
+	{"describe-times", .run = newer_read_times},
+	{"follow", .run = follow_run_pass},
+	{"describe-ledger", .run = exchange_describe_ledger},
+	{"describe-test", .run = follow_test_configuration},
+	{"describe-page", .run = exchange_describe_page, .is_brief = true},
+	{"read-files", .run = transfer_read_files, .is_brief = true},
+	{"describe-files", .run = transfer_read_files, .is_brief = true},
+	{"announce-files", .run = watch_wake, .is_brief = true},
 };
 
 static size_t find_step(const char *name)
@@ -711,6 +810,15 @@ static char **resolve_mounts(const json_t *context)
 	return mounts;
 }
 
+static struct following read_following(const json_t *following)
+{
+	return (struct following){.self = json_string_value(json_object_get(following, "self")),
+				  .is_owner = field_get_bool(following, "is_owner"),
+				  .peers = field_get_array(following, "peers"),
+				  .addresses = json_object_get(following, "addresses"),
+				  .content_paths = field_get_array(following, "content_paths")};
+}
+
 json_t *standby_run_step(const char *unit, const char *step, const json_t *parameters)
 {
 	const json_t *context = field_get_object(parameters, "context");
@@ -722,7 +830,7 @@ json_t *standby_run_step(const char *unit, const char *step, const json_t *param
 	if (sd_booted() == 0)
 		return json_object();
 	s = (struct standby){.unit = unit,
-			     .profile = profile_find(unit, false),
+			     .following = read_following(field_get_object(context, "following")),
 			     .owner = field_get_string(context, "owner"),
 			     .source = json_string_value(json_object_get(input, "source")),
 			     .socket = field_get_string(context, "socket"),
@@ -738,6 +846,9 @@ json_t *standby_run_step(const char *unit, const char *step, const json_t *param
 			     .has_storage = field_get_bool(context, "has_storage"),
 			     .provided = field_get_bool(context, "provided"),
 			     .requested = steps[find_step(step)].requested};
+	if (steps[find_step(step)].is_brief)
+		return steps[find_step(step)].run(&s, input);
+	s.profile = profile_find(unit, false);
 	/* Without a reference, systemd would load a stopped unit again for each query. */
 	(void)sd_bus_call_method(unit_get_bus(), MANAGER_NAME, unit_get_path(unit), UNIT_INTERFACE,
 				 "Ref", NULL, NULL, "");

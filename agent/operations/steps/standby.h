@@ -18,6 +18,15 @@
 /* Of a larger file, only the size and this many bytes are compared, and it is not copied. */
 #define CONTENT_MAX ((size_t)4 << 20)
 
+/* What holdfastd adds if the standbys follow the owner (G16f); otherwise `self` is NULL. */
+struct following {
+	const char *self; /* the name of this node */
+	bool is_owner;
+	const json_t *peers; /* the other nodes of the group that are members */
+	json_t *addresses;   /* for each node of the group, those of its links */
+	const json_t *content_paths;
+};
+
 /* What holdfastd knows about the resource of a unit. The lists end with NULL. */
 struct standby {
 	const char *unit;
@@ -31,10 +40,11 @@ struct standby {
 	char **units;	       /* all service units that the cluster manages */
 	char **compared_paths; /* further files of the service, which an administrator has named */
 	char **local_directories; /* of the group: each node keeps its own */
-	bool clone;		  /* the unit runs on all nodes */
-	bool has_storage;	  /* its data can be on a disk or volume of the group */
-	bool provided;		  /* an earlier resource may create what the unit needs (G16a) */
-	bool requested;		  /* by an administrator's command, and not by the daemon's timer */
+	struct following following;
+	bool clone;	  /* the unit runs on all nodes */
+	bool has_storage; /* its data can be on a disk or volume of the group */
+	bool provided;	  /* an earlier resource may create what the unit needs (G16a) */
+	bool requested;	  /* by an administrator's command, and not by the daemon's timer */
 };
 
 /* ---- safe_path.c ---- */
@@ -59,8 +69,11 @@ struct place {
 int place_open(char *const *mounts, const char *path, struct place *ret);
 void place_close(const struct place *place);
 bool path_is_mount_point(const char *path);
+bool place_is_mount_point(const struct place *place);
 /* Completes a path that may be relative to the unit's working directory. Returns `ret`. */
 const char *unit_make_full_path(const char *unit, const char *path, char ret[static PATH_MAX]);
+/* Stores the script that the unit passes to an interpreter. Returns false if it has none. */
+bool unit_find_script(const char *unit, char ret[static PATH_MAX]);
 struct stat;
 /* Returns `writer` together with the accounts that can change a file with this status. */
 uid_t place_add_writers(uid_t writer, const struct stat *st);
@@ -94,7 +107,18 @@ struct content {
 struct entry entry_read(const struct place *place, struct content *ret);
 struct entry entry_read_path(const struct standby *s, const char *path, struct content *ret);
 void content_free(const struct content *content);
+/* Like entry_read(), but the fingerprint covers a file of any size. */
+struct entry entry_read_whole(const struct place *place);
+/* Opens a regular file for reading, and stores its status. Returns -1 for anything else. */
+int place_open_file(const struct place *place, struct stat *ret);
+/* A stamp changes with each change to a file, and is 0 for a name that does not exist. */
+uint64_t entry_stamp(const struct stat *st);
+uint64_t entry_read_stamp(const struct standby *s, const char *path);
+/* Returns whether an account has a permission on our directory that it lacks on theirs. */
+bool entry_admits_more(const struct entry *ours, const struct entry *theirs);
 bool entry_equal(const struct entry *a, const struct entry *b);
+/* Fails the step if a query for an account, begun with errno at 0, has had no answer. */
+void account_require_answer(const void *account);
 /* Returns NULL for an absent entry. */
 json_t *entry_to_json(const struct entry *entry);
 
@@ -109,9 +133,10 @@ struct file {
 	bool guessed;	 /* it may belong to other software, and is copied only if it is named */
 	bool generated;	 /* the node's own key or certificate, on which no client relies */
 	/* Only the file's own node knows these three. */
-	bool named;   /* by an administrator, the unit or another file, and not only found */
-	bool is_pem;  /* it has a key or a certificate for TLS */
-	bool has_key; /* it has such a private key */
+	bool named;	/* by an administrator, the unit or another file, and not only found */
+	bool is_pem;	/* it has a key or a certificate for TLS */
+	bool has_key;	/* it has such a private key */
+	uint64_t stamp; /* for an automatic copy: of the file that it may replace */
 	char mount[PATH_LENGTH_MAX + 1]; /* its mount point, or "" for the root */
 	char path[];
 };
@@ -131,6 +156,7 @@ void file_list_add_json(struct file_list *list, json_t *files);
 json_t *file_list_to_json(const struct file_list *list);
 
 void fingerprint_data(const void *data, size_t n, char ret[static FINGERPRINT_SIZE]);
+bool fingerprint_range(int fd, off_t offset, uint64_t size, char ret[static FINGERPRINT_SIZE]);
 /* The order of the keys of objects does not matter. */
 void fingerprint_json(const json_t *value, char ret[static FINGERPRINT_SIZE]);
 
@@ -139,11 +165,15 @@ void fingerprint_json(const json_t *value, char ret[static FINGERPRINT_SIZE]);
 struct manifest {
 	struct file_list files;
 	json_t *packages; /* the version of each package by name, as the owner sends them */
+	json_t *served;	  /* the directories that root's configuration names as a document root */
 	uid_t writer;	  /* of the configuration, as in struct place */
-	bool truncated;	  /* the files are too many or too large, and `files` lacks some */
+	bool lacks_packages; /* Their versions are unknown. */
+	bool truncated;	     /* the files are too many or too large, and `files` lacks some */
 };
 void manifest_collect(const struct standby *s, struct manifest *ret);
 void manifest_free(const struct manifest *manifest);
+/* Returns whether the name is that of a log, or of a file that an editor or a package leaves. */
+bool manifest_is_leftover(const char *name);
 /* Calls `found` for each full path in the text of a configuration file, which is modified. */
 void manifest_find_references(char *text,
 			      void (*found)(const char *path, bool included, void *userdata),
@@ -162,6 +192,7 @@ void manifest_for_each_line(const struct standby *s, const struct file_list *lis
 
 /* ---- generated.c ---- */
 
+bool generated_is_placeholder(const char *path);
 /* Sets `generated` of each file. */
 void generated_mark_files(const struct standby *s, const struct file_list *list);
 
@@ -201,6 +232,7 @@ struct finding {
 	bool exposes;		 /* the directory admits more accounts than the owner's */
 	bool opens;		 /* a copy would open the directory to more accounts */
 	enum edit edit;
+	bool has_versions;	/* The ledgers have decided `edit`. */
 	int64_t edited_wall_us; /* of the later edit by this node's clock, if the times show it */
 };
 
@@ -209,6 +241,29 @@ struct finding *finding_new(enum finding_kind kind, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
 bool standby_has_step(const char *step);
 json_t *standby_run_step(const char *unit, const char *step, const json_t *parameters);
+/* Returns the first of `n` findings and their number, as a text that fits into an event. */
+json_t *standby_summarize(const char *text, size_t n);
+bool standby_is_accepted(const struct standby *s, const char *path, const struct entry *ours,
+			 const struct entry *theirs);
+/* Returns whether only root can enter one of the directories above `path` on this node. */
+bool standby_is_below_private_directory(const struct standby *s, const char *path);
+
+/* ---- trial.c ---- */
+
+/* Files that pass on their own node can fail here, above all if only some of them are copied. */
+struct copy_trial {
+	bool changes_units, has_passed; /* The latter is about the files before the copy. */
+	const char *obstacle;		/* with the copies, or "" */
+};
+/* Returns why the unit would not start with this node's present files, or "". */
+const char *trial_find_obstacle(const struct standby *s);
+struct copy_trial trial_begin(const struct standby *s, const struct file_list *wanted);
+/* For the field `may_keep` of a struct sync_job. */
+bool trial_may_keep_copies(const struct standby *s, void *trial);
+/* Call this after the previous files were restored. */
+void trial_reload_changed_units(const struct copy_trial *trial);
+/* Makes a clone use the copies, if it can do that without a restart. */
+void trial_reload_clone(const struct standby *s);
 
 /* ---- risk.c ---- */
 
@@ -265,15 +320,37 @@ void newer_mark_findings(const struct standby *s, struct finding *const *finding
  * was left out, or NULL. The test of the configuration runs as root only if it is `requested`.
  */
 struct finding *rehearse_start(const struct standby *s, const struct manifest *manifest);
+/* The numbers pass between nodes. A service without a test passes. */
+enum test_result { TEST_INCONCLUSIVE, TEST_PASSED, TEST_FAILED };
+/* Runs the test of the configuration on the owner, where only its success is a pass (G16f). */
+enum test_result rehearse_test_conclusively(const struct standby *s,
+					    const struct manifest *manifest);
 
 /* ---- sync.c ---- */
 
-/* The step with which the owner sends a part of a file. */
+/* The step with which the owner sends a part of a file to a node with version 0.11.0. */
 json_t *sync_read_file(const struct standby *s, const json_t *input);
-/*
- * Makes this node's files like the `wanted` ones, and stores the directory of the backup. If
- * `may_keep` then returns false, the previous files are restored, and the result is false.
- */
+
+struct sync_job {
+	const struct file_list *wanted;
+	/* If this returns false after the copy, the previous files are restored. May be NULL. */
+	bool (*may_keep)(const struct standby *s, void *userdata);
+	void *userdata;
+	bool is_automatic; /* It replaces only files with the expected stamps. */
+	bool is_partial;   /* The files do not belong together, so an error stops only its own. */
+
+	char backup[PATH_MAX]; /* the directory with the previous files, or "" */
+	const char *error;     /* or NULL */
+	bool is_outdated;      /* The error is only that a file has changed meanwhile. */
+	bool has_begun, was_undone, has_failed_directory;
+	size_t n_changed;
+	const char *first_changed;
+};
+/* Makes this node's files like the wanted ones. */
+void sync_run(const struct standby *s, struct sync_job *job);
+/* Removes the backups of automatic copies when they are a week old. */
+void sync_remove_old_backups(const struct standby *s);
+/* sync_run() for a command: an error fails the step. Returns false if the copy was undone. */
 bool sync_apply(const struct standby *s, const struct file_list *wanted,
 		bool (*may_keep)(const struct standby *s, void *userdata), void *userdata,
 		char ret_backup[static PATH_MAX]);

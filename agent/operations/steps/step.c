@@ -282,7 +282,7 @@ static json_t *describe_timer(const struct step_call *call)
 
 static json_t *describe_version(const struct step_call *)
 {
-	return message_json(capabilities, .records_services = true);
+	return message_json(capabilities, .records_services = true, .follows_owner = true);
 }
 
 static json_t *describe_lock(const struct step_call *call)

@@ -24,5 +24,7 @@ int timer_copy_stamp_main(int argc, char **argv);
  * step "begin-copy".
  */
 int migrate_copy_main(int argc, char **argv);
+/* `follow` keeps the files of standbys in step (include/ipc/follower.h). */
+int follower_main(int argc, char **argv);
 
 #endif
