@@ -198,6 +198,8 @@ typedef json_t *status_entry_fn(const struct request_context *req, size_t index)
 status_entry_fn status_node_to_json, status_group_to_json, status_resource_to_json,
 	status_monitor_to_json, status_exclusion_to_json;
 json_t *status_services_to_json(const struct request_context *req);
+/* A URL may have a secret. The API server may be an administrator, but does not ask. */
+bool status_shows_urls(const struct request_context *req);
 json_t *status_list_to_json(const struct request_context *req, size_t n, status_entry_fn *to_json);
 
 /* agent/manager/quorum_plan.c */

@@ -634,7 +634,7 @@ json_t *status_monitor_to_json(const struct request_context *req, size_t index)
 	elsewhere = most_common_monitor_status(&info, config->nodes);
 	return status_json(
 		monitor, .name = config->name, .type = config_monitor_type_to_string(config->type),
-		.url = url, .comment = config->comment,
+		.url = status_shows_urls(req) ? config->url : url, .comment = config->comment,
 		.status =
 			is_cluster_state_known(req) ? monitor_status_name(info.status) : "Unknown",
 		.critical = config->critical, .recovery = recovery_target_name(req->config, config),

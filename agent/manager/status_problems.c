@@ -96,8 +96,8 @@ json_t *problems_to_json(const struct request_context *req, const struct health_
 				    .reason = json_string_value(json_object_get(note, "reason")),
 				    .until_wall_us = end ?: STATUS_NONE,
 				    .alert = p->severity > HEALTH_LIMITED && !planned,
-				    .message = p->message,
-				    .remedy = *p->remedy ? p->remedy : NULL));
+				    .message = p->message, .remedy = *p->remedy ? p->remedy : NULL,
+				    .command = p->command ? p->remedy + p->command : NULL));
 	}
 	return list;
 }

@@ -110,14 +110,16 @@ static json_t *find_last_drill(const struct request_context *req,
 	return json_incref(json_object_get(history, "last_drill")) ?: json_null();
 }
 
+bool status_shows_urls(const struct request_context *req)
+{
+	return req->admin &&
+	       string_array_contains(json_object_get(req->parameters, "lists"), "check_urls");
+}
+
 json_t *status_services_to_json(const struct request_context *req)
 {
 	const struct config *config = req->config;
 	json_t *list = exit_if_null(json_array());
-	/* A URL may have a secret. The API server may be an administrator, but does not ask. */
-	bool shows_urls =
-		req->admin &&
-		string_array_contains(json_object_get(req->parameters, "lists"), "check_urls");
 	struct config_service from;
 
 	for (size_t cursor = 0; config_next_service(config, &cursor, &from);) {
@@ -138,7 +140,7 @@ json_t *status_services_to_json(const struct request_context *req)
 			.monitors = json_array()};
 
 		add_resources(config, &from, &service);
-		add_monitors(config, &from, shows_urls, &service);
+		add_monitors(config, &from, status_shows_urls(req), &service);
 		(void)json_array_append_new(
 			list, exit_if_null(status_encode_object(fields_of_service, &service)));
 	}

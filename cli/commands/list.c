@@ -57,16 +57,16 @@ static void print_site_replication(const struct render *render, const json_t *vo
 		render_replica_state(render, pair);
 }
 
-/* Prints a state in color: good for "online", warning for intended states, otherwise bad. */
-static void print_condition(const struct render *render, const char *text)
+/* Prints the field `condition` of a service. The states that are not listed are faults. */
+static void print_condition(const struct render *render, const char *condition)
 {
-	static const char *const planned[] = {"starting", "stopping",	 "stopped",
-					      "standby",  "maintenance", "at other site"};
-	enum text_color color = strcmp(text, "online") == 0 ? TEXT_GOOD : TEXT_BAD;
+	static const char *const intended[] = {"starting", "stopped", "partial", "off",
+					       "elsewhere"};
+	enum text_color color = strcmp(condition, "online") == 0 ? TEXT_GOOD : TEXT_BAD;
 
-	for (size_t i = 0; i < sizeof planned / sizeof *planned; i++)
-		color = strstr(text, planned[i]) ? TEXT_WARNING : color;
-	text_printf_color(render->out, render->color, color, "%s", text);
+	for (size_t i = 0; i < sizeof intended / sizeof *intended; i++)
+		color = strcmp(condition, intended[i]) == 0 ? TEXT_WARNING : color;
+	text_printf_color(render->out, render->color, color, "%s", condition);
 }
 
 /* Prints an interruption such as "2027-01-05 13:18:53 crash, 1.2 s". */
@@ -166,6 +166,9 @@ enum cli_exit cli_list_objects(struct cli *cli, const struct cli_args *args)
 	while (!args->userdata &&
 	       (!kind->kind || strncmp(cli->command, kind->kind, strlen(kind->kind)) != 0))
 		kind++;
+	/* The shared status hides the path of a URL, even from root. */
+	if (cli->json && kind->fields == fields_of_monitor)
+		status = json_deep_copy(call_get_status_with_services(cli, CALL_TIMEOUT_US));
 	rows = render_select_objects(status, kind, name);
 	snprintf(error, sizeof error, "NoSuch%s", kind->title);
 	if (name && json_array_size(rows) == 0)

@@ -139,8 +139,7 @@ static void print_device_check(const struct render *render, const json_t *fencin
 	if (off_us > 0)
 		fprintf(render->out, "; off %s", text_duration(off_us));
 	fputc('\n', render->out);
-	if (!field_equals(row, "status", "Normal") ||
-	    strncmp(field_get_string(row, "text"), "off;", 4) == 0)
+	if (!field_equals(row, "status", "Normal"))
 		print_indented_text(render->out, field_get_string(row, "text"), TEXT_LEFT);
 }
 

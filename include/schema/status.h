@@ -151,6 +151,8 @@ FIELD(problem, FLAG, alert,
       DOC("The severity is \"maintenance\" or higher, and `planned` is false."))
 FIELD(problem, TEXT, message)
 FIELD(problem, TEXT, remedy, .nullable = true)
+FIELD(problem, TEXT, command, .nullable = true,
+      DOC("The command of the remedy, if it is safe to offer without further judgement."))
 FIELD(problem, TEXT, author, .nullable = true, DOC("Who has begun a maintenance mode."))
 FIELD(problem, TEXT, reason, .nullable = true, DOC("The reason that the author has given."))
 FIELD(problem, WALL, until_wall_us, .nullable = true, DOC("When that mode ends by itself."))

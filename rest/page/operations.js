@@ -151,24 +151,22 @@ export function jobView(state, hash) {
 
 // ---- remedies ----
 
-const NAME = '[\\w.@-]*\\w';
-// The commands that get a button. The others, such as `fence confirm`, need a person's judgement.
-const SAFE_COMMAND = new RegExp(`holdfast (group start|group move|resource start|node start|node unstandby|maintenance off|service check|volume resize)((?: (?:--)?${NAME})*)`);
 const KINDS = {group: 'group', resource: 'resource', node: 'node', '--group': 'group', '--node': 'node'};
 
-// Returns a button for the command that the problem's remedy names, or null.
+// Returns a button for the problem's command, or null.
 export function remedyButton(problem, {status, lost}) {
-	const [command, verb, rest] = SAFE_COMMAND.exec(problem.remedy ?? '') ?? [];
+	const {command} = problem;
 	if (!command || !net.login.may_operate || lost)
 		return null;
-	const words = rest.trim().split(' '), button = (label, onclick) => h('button', {key: command, onclick}, label);
+	const [, noun, action, ...words] = command.split(' '), verb = `${noun} ${action}`;
+	const button = (label, onclick) => h('button', {key: command, onclick}, label);
 	if (verb === 'service check' || verb === 'volume resize')
 		return !location.hash.startsWith('#service/') && problem.object_type === 'group' && button(`Open ${problem.object}`, () => {
 			location.hash = serviceLink(problem.object);
 		});
 	if (verb === 'group start')
 		return button(`Start ${words[0]}`, () => propose({title: `Start ${words[0]}`, label: 'Start', path: servicePath(words[0], 'start'), note: 'This also clears the recorded failures of the group.'}));
-	const [kind, name] = verb === 'maintenance off' ? [KINDS[words[0]] ?? 'cluster', words[1] ?? ''] : [KINDS[verb.split(' ')[0]], words[0]];
+	const [kind, name] = verb === 'maintenance off' ? [KINDS[words[0]] ?? 'cluster', words[1] ?? ''] : [KINDS[noun], words[0]];
 	const object = kinds[kind].find(status, name);
 	const offered = object && kinds[kind].commands(object, status).find(c => `${c.command} `.startsWith(`${command} `));
 	return offered && button(offered.title, () => offerCommand(kind, name, offered));

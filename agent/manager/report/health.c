@@ -167,12 +167,13 @@ static void check_cluster_mode(const struct health_input *input, struct health_r
 	if (input->suspended)
 		health_add(report, PROBLEM_CLUSTER_MAINTENANCE, "",
 			   "the cluster is in maintenance mode: no automatic start, stop or "
-			   "failover\nTo end it: holdfast maintenance off");
+			   "failover\nTo end it: " HEALTH_COMMAND "maintenance off");
 	for (const struct health_group *g = input->groups; g < input->groups + input->n_groups; g++)
 		if (g->desired.maintenance)
 			health_add(report, PROBLEM_GROUP_MAINTENANCE, g->name,
 				   "group %s is in maintenance mode: no automatic start, stop or "
-				   "failover\nTo end it: holdfast maintenance off --group %s",
+				   "failover\nTo end it: " HEALTH_COMMAND
+				   "maintenance off --group %s",
 				   g->name, g->name);
 	if (input->ratio > 1)
 		health_add(report, PROBLEM_TIMEOUTS_EXTENDED, "",
@@ -289,7 +290,7 @@ static void describe_blocked_group(const struct health_input *input, const struc
 		other = g->address_holder;
 	health_format(text, "group %s is not started: %.120s%s%s", g->name,
 		      health_format_block_reason((enum group_block)g->blocked, other, reason),
-		      command ? "\nTo start it: holdfast group start " : "",
+		      command ? "\nTo start it: " HEALTH_COMMAND "group start " : "",
 		      command ? g->name : "");
 }
 
@@ -445,14 +446,14 @@ static void describe_down_group(const struct health_input *input, const struct h
 	else if (standby)
 		health_format(text,
 			      "group %s is not started: all available nodes are in standby\n"
-			      "To start it: holdfast node unstandby %s",
+			      "To start it: " HEALTH_COMMAND "node unstandby %s",
 			      g->name, standby->name);
 	else if (g->blocked != GROUP_BLOCK_NONE)
 		describe_blocked_group(input, g, text);
 	else if (g->failed)
 		health_format(text,
 			      "group %s is down: it failed on every available node%s\n"
-			      "Fix the cause, then: holdfast group start %s",
+			      "Fix the cause, then: " HEALTH_COMMAND "group start %s",
 			      g->name, failure, g->name);
 	else if ((online || starting) && node && g->unmet_prereq[g->current] == PREREQ_MISSING)
 		health_format(text, "group %s waits on %s: %s", g->name, node,
@@ -510,12 +511,13 @@ static void check_group_running(const struct health_input *input, const struct h
 	check_queued_disk_writes(input, g, report);
 	if (service == SERVICE_STOPPED && !g->wanted)
 		health_add(report, PROBLEM_GROUP_STOPPED, g->name,
-			   "group %s is stopped by command\nTo start it: holdfast group start %s",
+			   "group %s is stopped by command\nTo start it: " HEALTH_COMMAND
+			   "group start %s",
 			   g->name, g->name);
 	if (service == SERVICE_PARTLY_FAILED) {
 		health_add_as(report, HEALTH_AT_RISK, PROBLEM_RESOURCE_FAILED, g->name,
 			      "group %s runs on %s without its failed resource %s\n"
-			      "To try another node: holdfast group move %s",
+			      "To try another node: " HEALTH_COMMAND "group move %s",
 			      g->name, input->nodes[g->current].name, g->failed_part_name, g->name);
 	} else {
 		/* A node without quorum does not know whether the group runs on another node. */
@@ -889,7 +891,7 @@ static void check_stopped_resources(const struct health_input *input, const stru
 		(void)snprintf(more, sizeof more, " (and %u more)", g->n_stopped - 1U);
 	health_add(report, PROBLEM_GROUP_STOPPED, g->name,
 		   "resource %s%s of group %s is stopped by command\n"
-		   "To start it: holdfast resource start %s",
+		   "To start it: " HEALTH_COMMAND "resource start %s",
 		   g->stopped, more, g->name, g->stopped);
 }
 
@@ -962,17 +964,17 @@ static void check_standby_differences(const struct health_input *input,
 		if (standby->files == STANDBY_CONFLICT)
 			health_add(report, PROBLEM_STANDBY_CONFLICT, g->name,
 				   "group %s has a conflict on the standby %s: %s\n"
-				   "To choose a version: holdfast service check %s",
+				   "To choose a version: " HEALTH_COMMAND "service check %s",
 				   g->name, node, standby->files_reason, g->name);
 		else if (standby->files == STANDBY_BEHIND)
 			health_add(report, PROBLEM_STANDBY_BEHIND, g->name,
 				   "the standby %s lacks changes of group %s: %s\n"
-				   "Check: holdfast service check %s",
+				   "Check: " HEALTH_COMMAND "service check %s",
 				   node, g->name, standby->files_reason, g->name);
 		else if (g->difference[n])
 			health_add(report, PROBLEM_STANDBY_DIFFERS, g->name,
 				   "the standby %s differs from the owner of group %s: %s\n"
-				   "Check: holdfast service check %s",
+				   "Check: " HEALTH_COMMAND "service check %s",
 				   node, g->name, g->difference[n], g->name);
 	}
 }

@@ -55,6 +55,7 @@ struct health_problem {
 	enum health_level severity;
 	char object[NAME_SIZE]; /* "" for the cluster */
 	char message[HEALTH_TEXT_SIZE], remedy[HEALTH_TEXT_SIZE];
+	uint16_t command; /* the offset of the remedy's HEALTH_COMMAND, or 0 */
 };
 /* No type has more objects than the monitors. */
 #define HEALTH_PROBLEMS_MAX ((size_t)PROBLEM_COUNT_ * MONITORS_MAX)
@@ -441,6 +442,10 @@ const char *health_service_name(enum group_service service);
 bool health_is_serving(enum group_service service);
 
 /* ---- Shared by the files of the health check ---- */
+
+/* Begins a command that ends a remedy, and that a client may offer without further judgement. */
+#define HEALTH_COMMAND_MARK "\037"
+#define HEALTH_COMMAND	    HEALTH_COMMAND_MARK "holdfast "
 
 /*
  * Reports a problem of the named object. A newline separates the message from the remedy. Important

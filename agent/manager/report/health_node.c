@@ -495,7 +495,7 @@ void health_check_quorum(const struct health_input *input, struct health_report 
 	} else if (input->self_mode == NODE_MODE_STOPPED) {
 		health_add_as(report, level, PROBLEM_LOCAL_NODE_STOPPED, self,
 			      "the cluster service on this node is stopped\n"
-			      "To start it: holdfast node start %s",
+			      "To start it: " HEALTH_COMMAND "node start %s",
 			      self);
 	} else {
 		describe_no_quorum(input, text);
@@ -736,7 +736,8 @@ static void describe_non_member(const struct health_input *input, uint8_t node,
 			      "Check the network, and the firewall of %s (UDP port %u)",
 			      n->name, n->name, input->port);
 	else if (n->state == PEER_LEFT && n->reachable)
-		health_format(text, "node %s is stopped\nTo start it: holdfast node start %s",
+		health_format(text,
+			      "node %s is stopped\nTo start it: " HEALTH_COMMAND "node start %s",
 			      n->name, n->name);
 	else if (n->state == PEER_LEFT)
 		health_format(text, "node %s has stopped cleanly%s", n->name,
@@ -744,7 +745,7 @@ static void describe_non_member(const struct health_input *input, uint8_t node,
 	else if (n->state == PEER_QUARANTINED && n->reachable)
 		health_format(text,
 			      "node %s is quarantined because it dropped out repeatedly\n"
-			      "To let it rejoin the cluster now: holdfast node start %s",
+			      "To let it rejoin the cluster now: " HEALTH_COMMAND "node start %s",
 			      n->name, n->name);
 	else if (n->state == PEER_UNRESPONSIVE)
 		health_format(text, "node %s is up, but holdfastd is not responding there",
@@ -945,12 +946,13 @@ static void check_node_state(const struct health_input *input, uint8_t node,
 	if (n->standby)
 		health_add(report, PROBLEM_NODE_STANDBY, n->name,
 			   "node %s is in standby\n"
-			   "To let it run groups again: holdfast node unstandby %s",
+			   "To let it run groups again: " HEALTH_COMMAND "node unstandby %s",
 			   n->name, n->name);
 	if (n->maintenance)
 		health_add(report, PROBLEM_NODE_MAINTENANCE, n->name,
 			   "node %s is in maintenance mode: its services are not recovered, and "
-			   "no groups move to it\nTo end it: holdfast maintenance off --node %s",
+			   "no groups move to it\nTo end it: " HEALTH_COMMAND
+			   "maintenance off --node %s",
 			   n->name, n->name);
 	health_check_unresponsive(n, report);
 	check_config_differs(input, node, report);
@@ -983,10 +985,10 @@ static void suggest_move_from_link(const struct health_input *input, uint8_t lin
 		if (g->client_links >> link & 1 && g->state == GROUP_ONLINE &&
 		    g->owner < input->n_nodes && node_mask_has(ends, g->owner) &&
 		    input->nodes[g->owner].reachable) {
-			health_format(
-				text,
-				"\nIf clients cannot reach group %s, run: holdfast group move %s",
-				g->name, g->name);
+			health_format(text,
+				      "\nIf clients cannot reach group %s, run: " HEALTH_COMMAND
+				      "group move %s",
+				      g->name, g->name);
 			return;
 		}
 	}

@@ -12,7 +12,7 @@ static void check_placement(const struct health_input *input, uint16_t index,
 	if (g->violation.kind == VIOLATION_BANNED) {
 		health_add(report, PROBLEM_MISPLACED, g->name,
 			   "group %s runs on %s, which is not among its nodes\n"
-			   "To move it: holdfast group move %s",
+			   "To move it: " HEALTH_COMMAND "group move %s",
 			   g->name, node, g->name);
 		return;
 	}
@@ -20,7 +20,7 @@ static void check_placement(const struct health_input *input, uint16_t index,
 	if (g->violation.kind == VIOLATION_SEPARATED) {
 		health_add(report, PROBLEM_MISPLACED, g->name,
 			   "group %s runs on %s, but must run with group %s on %s\n"
-			   "To move it: holdfast group move %s %s",
+			   "To move it: " HEALTH_COMMAND "group move %s %s",
 			   g->name, node, other->name, input->nodes[other->current].name, g->name,
 			   input->nodes[other->current].name);
 		return;
@@ -32,7 +32,7 @@ static void check_placement(const struct health_input *input, uint16_t index,
 		      g->violation.kind == VIOLATION_EXCLUDED ? HEALTH_DEGRADED : HEALTH_HEALTHY,
 		      PROBLEM_MISPLACED, g->name,
 		      "groups %s and %s both run on %s, but %s be apart\n"
-		      "To move one: holdfast group move %s",
+		      "To move one: " HEALTH_COMMAND "group move %s",
 		      other->name, g->name, node,
 		      g->violation.kind == VIOLATION_EXCLUDED ? "must" : "should", g->name);
 }

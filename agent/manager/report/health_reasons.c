@@ -32,6 +32,14 @@ static void store_problem(struct health_report *report, const struct health_prob
 	report->n_problems += p == end;
 }
 
+static void set_remedy(struct health_problem *p, const char *text)
+{
+	int n = (int)strcspn(text, HEALTH_COMMAND_MARK);
+
+	p->command = text[n] ? (uint16_t)n : 0;
+	health_format(p->remedy, "%.*s%s", n, text, text[n] ? text + n + 1 : "");
+}
+
 void health_add_problem(struct health_report *report, struct health_problem *p, const char *object,
 			const char *format, ...)
 {
@@ -45,7 +53,7 @@ void health_add_problem(struct health_report *report, struct health_problem *p, 
 	separator = strrchr(p->message, '\n');
 	if (separator) {
 		*separator = '\0';
-		health_format(p->remedy, "%s", separator + 1);
+		set_remedy(p, separator + 1);
 	}
 	report->newest = *p;
 	if (report->problems)
@@ -83,6 +91,7 @@ void health_check_required_action(const struct health_input *input, struct healt
 		p.severity = report->level;
 	health_format(p.message, "%s: %s", demand, report->blocker.message);
 	health_format(p.remedy, "%s", report->blocker.remedy);
+	p.command = report->blocker.command;
 	if (report->problems)
 		store_problem(report, &p);
 	if (report->n_reasons < HEALTH_REASONS_MAX)

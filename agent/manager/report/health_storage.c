@@ -84,7 +84,7 @@ static void check_durability(const struct health_group *g, struct health_report 
 	if (g->risk)
 		health_add(report, PROBLEM_WRITES_AT_RISK, g->name,
 			   "a takeover of group %s is unsafe: %s\n"
-			   "To correct or accept that: holdfast service check %s",
+			   "To correct or accept that: " HEALTH_COMMAND "service check %s",
 			   g->name, g->risk, g->name);
 }
 
@@ -148,7 +148,8 @@ void health_check_fill_levels(const struct health_input *input, struct health_re
 		if (fs->volume)
 			health_add(report, PROBLEM_FILESYSTEM_FILLING, group,
 				   "volume %s of group %s %s\n"
-				   "Delete files, or grow it: holdfast volume resize %s SIZE",
+				   "Delete files, or grow it: " HEALTH_COMMAND
+				   "volume resize %s SIZE",
 				   fs->volume, group, shortage, fs->volume);
 		else
 			health_add(report, PROBLEM_FILESYSTEM_FILLING, group,
