@@ -78,8 +78,8 @@ char *config_job_new_uuid(void);
 struct job_progress {
 	enum job_state state;
 	uint8_t percent;
-	char errmsg[EVENT_TEXT_SIZE]; /* why the job has failed */
-	config_edit_fn *undo;	      /* reverts the failed job's change; NULL: none */
+	char errmsg[256];     /* why the job has failed */
+	config_edit_fn *undo; /* reverts the failed job's change; NULL: none */
 };
 typedef struct job_progress job_progress_fn(const struct request_context *req,
 					    const struct job *job);

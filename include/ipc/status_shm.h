@@ -245,7 +245,7 @@ struct job {
 	char from[NAME_SIZE]; /* the requester's node */
 	char requester[VARLINK_REQUESTER_SIZE];
 	char object[EVENT_TEXT_SIZE];
-	char message[EVENT_TEXT_SIZE]; /* why the job has failed */
+	char message[256]; /* why the job has failed. Other nodes have only the event's text. */
 	uint64_t began_wall_us, ended_wall_us;
 };
 

@@ -7,7 +7,10 @@
 #include "agent/daemon/api/internal.h"
 
 #include "lib/status/event_names.h"
+#include "lib/util/log.h"
+#include "lib/util/utf8.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -56,8 +59,9 @@ static void record_job_ended(struct status_shm *shm, const struct event_record *
 	/* Strip the object's name from a message like "db: there is no room". */
 	if (strncmp(text, job->object, n) == 0 && strncmp(text + n, ": ", 2) == 0)
 		text += n + 2;
-	(void)snprintf(job->message, sizeof job->message, "%s",
-		       job->state == JOB_FAILED ? text : "");
+	if (job->state != JOB_FAILED || !*job->message)
+		(void)snprintf(job->message, sizeof job->message, "%s",
+			       job->state == JOB_FAILED ? text : "");
 }
 
 /*
@@ -142,18 +146,20 @@ void jobs_on_process_exit(struct api *api, uint64_t number)
 
 void jobs_log_end(struct api *api, uint64_t number, const char *errmsg)
 {
-	const struct job *job = find_job_by_number(api->shm, number);
+	struct job *job = find_job_by_number(api->shm, number);
 	struct event event =
 		context_make_event(api->ctx, *errmsg ? EVENT_JOB_FAILED : EVENT_JOB_DONE);
-	char text[2 * EVENT_TEXT_SIZE];
 
 	if (!job || job->state != JOB_RUNNING)
 		return; /* another process has already ended the job */
 	event.arg[0] = job->kind;
 	event.arg[1] = number;
-	(void)snprintf(text, sizeof text, "%.40s%s%.100s", job->object, *errmsg ? ": " : "",
-		       errmsg);
-	memcpy(event.text, text, strnlen(text, sizeof event.text - 1));
+	utf8_format(event.text, sizeof event.text, "%.40s%s%s", job->object, *errmsg ? ": " : "",
+		    errmsg);
+	/* The text of an event has a fixed size, so the job and the log keep the whole cause. */
+	utf8_format(job->message, sizeof job->message, "%s", errmsg);
+	if (strlen(job->object) + strlen(": ") + strlen(errmsg) >= sizeof event.text)
+		log_warning("job %" PRIu64 " has failed: %s", number, job->message);
 	log_and_publish_event(api->ctx, &event);
 }
 
