@@ -11,8 +11,6 @@
 #include <stdarg.h>
 #include <string.h>
 
-#define TABS "\t\t\t\t"
-
 /* ---- finding an object ---- */
 
 /* Where the key tables nest a section. The file is nested two deep at most. */
@@ -123,6 +121,42 @@ splice(char **text, const char *begin, const char *end, const char *format, ...)
 	return 0;
 }
 
+/* Returns the number of spaces with which the first indented line begins, or 0 for a tab. */
+static size_t count_indenting_spaces(const char *text)
+{
+	while ((text = strchr(text, '\n')) && !isblank((unsigned char)text[1]))
+		text++;
+	return text ? strspn(text + 1, " ") : 0;
+}
+
+static void indent(FILE *out, int spaces)
+{
+	(void)fprintf(out, "%*s", spaces, spaces ? " " : "\t");
+}
+
+/* Returns the value on a line of its own if `own_line`, and indented as `text` is. */
+static char *format_like(const char *text, const json_t *value, int depth, bool own_line)
+{
+	const int spaces = (int)count_indenting_spaces(text);
+	_cleanup_free_ char *tabbed = value ? config_syntax_format(value, depth) : NULL;
+	_cleanup_free_ char *result = NULL;
+	size_t size;
+	FILE *out = tabbed ? open_memstream(&result, &size) : NULL;
+
+	if (!out)
+		return NULL;
+	if (own_line)
+		(void)fputc('\n', out);
+	for (int i = 0; own_line && i < depth; i++)
+		indent(out, spaces);
+	for (const char *at = tabbed; *at; at++)
+		if (*at == '\t') /* A tab within a string is escaped. */
+			indent(out, spaces);
+		else
+			(void)fputc(*at, out);
+	return fclose(out) == 0 ? TAKE_PTR(result) : NULL;
+}
+
 static int cut(char **text, const char *begin, const char *end)
 {
 	return splice(text, begin, end, "%s", "");
@@ -183,7 +217,7 @@ static int set_among(char **text, const char *settings, const char *key, const j
 
 	if (!value || json_is_null(value))
 		return scan_is_name(at, key) ? remove_setting(text, at) : 0;
-	printed = config_syntax_format(value, depth);
+	printed = format_like(*text, value, depth, false);
 	if (!printed)
 		return -ENOMEM;
 	if (!scan_is_name(at, key))
@@ -251,9 +285,8 @@ int config_editor_add(char **text, struct config_place place, json_t *keys)
 	end = list + 1;
 	for (const char *entry = list; (entry = scan_next_entry(entry));)
 		end = scan_skip_value(entry);
-	printed = config_syntax_format(json_array_get(entries, 0), nesting.depth + 1);
-	return printed ? splice(text, end, end, "%s\n%.*s%s", end == list + 1 ? "" : ",",
-				nesting.depth + 1, TABS, printed)
+	printed = format_like(*text, json_array_get(entries, 0), nesting.depth + 1, true);
+	return printed ? splice(text, end, end, "%s%s", end == list + 1 ? "" : ",", printed)
 		       : -ENOMEM;
 }
 
@@ -262,7 +295,7 @@ int config_editor_replace(char **text, struct config_place place, json_t *keys)
 	json_auto_t *owned = keys;
 	const char *brace = find_object(*text, place);
 	_cleanup_free_ char *printed =
-		owned ? config_syntax_format(owned, find_nesting(place.section).depth + 1) : NULL;
+		format_like(*text, owned, find_nesting(place.section).depth + 1, false);
 
 	if (!brace)
 		return -ENOENT;

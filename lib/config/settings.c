@@ -177,9 +177,31 @@ static bool is_delegable(const struct config_key *key, const char *value)
 static int write_target(struct settings_edit *edit, struct settings_target target, const char *name,
 			const char *value)
 {
+	const struct resource_config *resource = target.object;
+
 	if (edit->is_delegated && !is_delegable(settings_find_key(target, name), value))
 		return settings_need_root(edit, "only root may make this change to %.100s", name);
+	if (target.section == CONFIG_RESOURCE && resource->fip && strcmp(name, "address") == 0)
+		return settings_change_address(edit, resource, value);
 	return settings_write(edit, target, name, value);
+}
+
+static int refuse_fixed_key(struct settings_edit *edit, struct settings_target target,
+			    const char *key)
+{
+	const struct settings_object *object = &edit->object;
+
+	if (strcmp(key, "type") == 0)
+		return settings_refuse(
+			edit, "the type cannot change. Remove %s %s, and add it again",
+			config_section_to_string(target.section), settings_get_name(target));
+	if (strcmp(key, "name") == 0 && object->is_service &&
+	    object->service.resource != UINT16_MAX)
+		return settings_refuse(edit,
+				       "to rename the service: holdfast set %s service=NAME. To "
+				       "rename its group: holdfast config edit",
+				       object->service.name);
+	return settings_refuse(edit, "%s can be changed only with: holdfast config edit", key);
 }
 
 static int assign_table_key(struct settings_edit *edit, const char *object,
@@ -197,8 +219,7 @@ static int assign_table_key(struct settings_edit *edit, const char *object,
 		return settings_refuse_unknown_key(edit, object, assignment->key);
 	key = settings_find_key(*first, name);
 	if (!is_settable(*first, key))
-		return settings_refuse(edit, "%s can be changed only with: holdfast config edit",
-				       key->name);
+		return refuse_fixed_key(edit, *first, key->name);
 	if (!assignment->value && key->required)
 		return settings_refuse(edit, "%s has no default, so it needs a value", key->name);
 	if (is_main_target(edit, *first))
@@ -446,7 +467,9 @@ static const char *describe_type(const struct config_key *key)
 		return "a list with commas";
 	if (type->unit)
 		return "a duration, such as 10s";
-	if (!strstr(type->expect, "quotes"))
+	if (type->kinds == KIND_BOOL)
+		return "true or false";
+	if (type->kinds == (KIND_STRING | KIND_NUMBER) || type->kinds == (KIND_STRING | KIND_BOOL))
 		return type->expect;
 	return type->kinds & KIND_NUMBER ? "a number" : "a text";
 }

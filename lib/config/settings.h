@@ -30,7 +30,7 @@ struct settings_edit {
 	const struct config_settings_change *change;
 	bool is_delegated;
 	char replaced_check[NAME_SIZE]; /* the monitor that the key `check` has written, or "" */
-	/* Names the object instead of the request, once an edit has renamed a service; or "". */
+	/* Names the object instead of the request, once an edit has renamed it; or "". */
 	char renamed[sizeof "service:" + SERVICE_NAME_SIZE];
 	struct config_settings_error *error;
 };
@@ -106,6 +106,8 @@ _must_check_ int settings_refuse_unknown_key(struct settings_edit *edit, const c
 
 /* ---- settings_objects.c ---- */
 
+_must_check_ int settings_check_new_name(struct settings_edit *edit, enum config_section section,
+					 const char *name);
 /* Adds the entry with the assignments that are no shortcuts. */
 _must_check_ int settings_add_object(struct settings_edit *edit,
 				     const struct config_settings_change *change);
@@ -142,7 +144,15 @@ struct settings_shortcut {
 /* The last entry is NULL. */
 extern const struct settings_shortcut *const settings_shortcuts[];
 extern const struct settings_shortcut settings_address_key, settings_check_key, settings_levels_key,
-	settings_fenced_nodes_key, settings_record_key;
+	settings_fenced_nodes_key, settings_record_key, settings_monitor_name_key,
+	settings_device_name_key;
+
+/* Makes the fence levels call the device edit->object by `name`. */
+_must_check_ int settings_rename_in_levels(struct settings_edit *edit, const char *name);
+/* Changes one floating IP, and the checks that use it. */
+_must_check_ int settings_change_address(struct settings_edit *edit,
+					 const struct resource_config *resource,
+					 const char *address);
 
 /* Returns whether the host of `url`, which contains "://", is a floating IP of the service. */
 bool settings_url_has_own_address(const struct settings_edit *edit, const char *url);

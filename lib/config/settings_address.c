@@ -189,7 +189,7 @@ static bool is_referenced(const struct config *config, uint16_t resource)
 }
 
 /* `number` is that of the previous new address, or 0. */
-static const char *choose_name(const struct settings_edit *edit, unsigned int *number,
+static const char *choose_name(const struct config *config, const char *group, unsigned int *number,
 			       char ret[NAME_SIZE])
 {
 	char suffix[16] = "";
@@ -197,9 +197,9 @@ static const char *choose_name(const struct settings_edit *edit, unsigned int *n
 	do {
 		if (++*number > 1)
 			(void)snprintf(suffix, sizeof suffix, "%u", *number);
-		(void)snprintf(ret, NAME_SIZE, "%.24s" SERVICE_ADDRESS_SUFFIX "%.4s",
-			       settings_get_name(edit->object.target), suffix);
-	} while (config_find_resource(edit->config, ret) >= 0);
+		(void)snprintf(ret, NAME_SIZE, "%.24s" SERVICE_ADDRESS_SUFFIX "%.4s", group,
+			       suffix);
+	} while (config_find_resource(config, ret) >= 0);
 	return ret;
 }
 
@@ -217,7 +217,24 @@ static int rename_if_further(struct settings_edit *edit, uint16_t index, const c
 	    is_referenced(edit->config, index))
 		return 0;
 	return settings_write(edit, (struct settings_target){CONFIG_RESOURCE, resource}, "name",
-			      choose_name(edit, number, name));
+			      choose_name(edit->config, edit->config->groups[resource->group].name,
+					  number, name));
+}
+
+/* Any other assignment restarts the group anyway, and needs the present name. */
+int settings_change_address(struct settings_edit *edit, const struct resource_config *resource,
+			    const char *address)
+{
+	const struct config *config = edit->config;
+	const struct resource_config *first = config->resources;
+	int r = change_address(edit, resource, address);
+
+	while (!first->fip || first->group != resource->group)
+		first++;
+	if (r < 0 || first == resource || edit->change->n > 1)
+		return r;
+	return rename_if_further(edit, (uint16_t)(resource - config->resources), address,
+				 &(unsigned int){0});
 }
 
 /*
@@ -286,11 +303,12 @@ static int add_address(struct settings_edit *edit, const char *address, bool is_
 	const char *clone = main_resource && main_resource->everywhere ? main_resource->name : NULL;
 	char name[NAME_SIZE];
 	int r = settings_check_edit(
-		edit, config_editor_add(&edit->text, place,
-					json_pack("{s:s, s:s, s:s, s:s*, s:s*}", "type", "fip",
-						  "name", choose_name(edit, number, name),
-						  "address", address, "depends", clone, "service",
-						  config_service_get_record(service))));
+		edit,
+		config_editor_add(&edit->text, place,
+				  json_pack("{s:s, s:s, s:s, s:s*, s:s*}", "type", "fip", "name",
+					    choose_name(edit->config, place.group, number, name),
+					    "address", address, "depends", clone, "service",
+					    config_service_get_record(service))));
 
 	if (r < 0 || !is_first || !main_resource || clone)
 		return r;

@@ -92,6 +92,39 @@ const struct settings_shortcut settings_levels_key = {
 
 /* ---- the nodes of a device ---- */
 
+static int rename_in_node(struct settings_edit *edit, const struct node_config *node,
+			  const char *name)
+{
+	json_auto_t *levels = json_array();
+	bool is_used = false;
+
+	for (uint8_t l = 0; l < node->n_fence_levels; l++) {
+		json_t *level = json_array();
+
+		for (uint8_t i = 0; i < node->fence[l].n_devices; i++) {
+			const struct fence_device_ref *use = &node->fence[l].devices[i];
+			const struct fence_device_config *device =
+				&edit->config->fencing.devices[use->device];
+			bool is_renamed = device == edit->object.target.object;
+
+			(void)json_array_append_new(
+				level, format_use(is_renamed ? name : device->name, use->plug));
+			is_used |= is_renamed;
+		}
+		(void)json_array_append_new(levels, level);
+	}
+	return is_used ? write_levels(edit, node, TAKE_PTR(levels)) : 0;
+}
+
+int settings_rename_in_levels(struct settings_edit *edit, const char *name)
+{
+	int r = 0;
+
+	for (uint8_t n = 0; r >= 0 && n < edit->config->n_nodes; n++)
+		r = rename_in_node(edit, &edit->config->nodes[n], name);
+	return r;
+}
+
 static void get_nodes(const struct config *config, const struct settings_object *object,
 		      struct settings_list *ret)
 {

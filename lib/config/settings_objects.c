@@ -117,7 +117,8 @@ static int add_key(struct settings_edit *edit, const struct config_assignment *a
 	return r < 0 ? r : settings_check_edit(edit, json_object_set_new(keys, key->name, value));
 }
 
-static int check_new_name(struct settings_edit *edit, enum config_section section, const char *name)
+int settings_check_new_name(struct settings_edit *edit, enum config_section section,
+			    const char *name)
 {
 	if (!name || parse_object_name(name) < 0)
 		return settings_refuse(edit,
@@ -125,9 +126,9 @@ static int check_new_name(struct settings_edit *edit, enum config_section sectio
 				       NAME_SIZE - 1);
 	if (config_find_object(edit->config, section, name) >= 0)
 		return settings_set_error(edit->error, "Exists",
-					  "%s %s exists already. To change it: holdfast set %s",
+					  "%s %s exists already. To change it: holdfast set %s:%s",
 					  config_section_to_string(section), name,
-					  edit->change->object);
+					  config_section_to_string(section), name);
 	return 0;
 }
 
@@ -156,7 +157,7 @@ int settings_add_object(struct settings_edit *edit, const struct config_settings
 	json_auto_t *keys = NULL;
 	int r = 0;
 
-	if (check_new_name(edit, place.section, name) < 0 ||
+	if (settings_check_new_name(edit, place.section, name) < 0 ||
 	    (place.section == CONFIG_RESOURCE && find_group(edit, &place, &owner) < 0))
 		return -EINVAL;
 	edit->object = (struct settings_object){

@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The key `service` of a service: its name in the record of each of its parts. */
+/* The keys that rename: `service` of a service, and `name` of a monitor or a fence device. */
 #include "lib/config/settings.h"
 
 #include "include/resource_type.h"
+
+#include <string.h>
+
+/* ---- a service, whose name is in the record of each of its parts ---- */
 
 static void get_record(const struct config *config, const struct settings_object *object,
 		       struct settings_list *ret)
@@ -57,3 +61,37 @@ const struct settings_shortcut settings_record_key = {
 	.needs_root = true,
 	.set = set_record,
 	.get = get_record};
+
+/* ---- a monitor or a fence device ---- */
+
+static void get_name(const struct config *, const struct settings_object *object,
+		     struct settings_list *ret)
+{
+	settings_list_add(ret, settings_get_name(object->target));
+}
+
+static int set_name(struct settings_edit *edit, const char *name)
+{
+	const struct settings_target target = edit->object.target;
+	int r;
+
+	if (name && strcmp(name, settings_get_name(target)) == 0)
+		return 0;
+	r = settings_check_new_name(edit, target.section, name);
+	if (r >= 0 && target.section == CONFIG_DEVICE)
+		r = settings_rename_in_levels(edit, name);
+	if (r < 0)
+		return r;
+	(void)snprintf(edit->renamed, sizeof edit->renamed, "%s:%s",
+		       config_section_to_string(target.section), name);
+	return settings_write(edit, target, "name", name);
+}
+
+#define NAME_KEY(of)                                                                              \
+	{                                                                                         \
+		.name = "name", .section = of, .expects = "a name",                               \
+		.help = "The name by which commands and events refer to it.", .needs_root = true, \
+		.set = set_name, .get = get_name                                                  \
+	}
+const struct settings_shortcut settings_monitor_name_key = NAME_KEY(CONFIG_MONITOR);
+const struct settings_shortcut settings_device_name_key = NAME_KEY(CONFIG_DEVICE);

@@ -276,5 +276,7 @@ const struct settings_shortcut *const settings_shortcuts[] = {&settings_address_
 							      &apart,
 							      &settings_levels_key,
 							      &settings_fenced_nodes_key,
+							      &settings_monitor_name_key,
+							      &settings_device_name_key,
 							      &settings_record_key,
 							      NULL};

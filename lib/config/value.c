@@ -602,8 +602,8 @@ TYPE(account_name, STRING("a name in quotes"), .parse = parse_storage_account_na
      .print = print_char_array);
 TYPE(comment, STRING("a string in quotes"), .parse = parse_comment, .print = print_char_array);
 TYPE(path, STRING("a path in quotes"), .parse = parse_path, TEXT);
-TYPE(watchdog, .expect = "true, false or a path in quotes", .kinds = KIND_BOOL | KIND_STRING,
-     .parse = parse_watchdog, TEXT);
+TYPE(watchdog, .expect = "true, false or a path, such as \"/dev/watchdog\"",
+     .kinds = KIND_BOOL | KIND_STRING, .parse = parse_watchdog, TEXT);
 TYPE(socket, STRING("a path in quotes"), .parse = parse_path, TEXT);
 TYPE(account, STRING("a name in quotes"), .parse = parse_system_account, TEXT);
 TYPE(disk_id, STRING("a disk ID in quotes"), .parse = parse_disk_id, .print = print_char_array);

@@ -239,6 +239,21 @@ TEST(monitors_resources_and_groups_are_added_and_removed)
 	assert_string_equal(text, read_file_text(FILE_PATH));
 }
 
+TEST(additions_are_indented_like_the_file)
+{
+	_cleanup_free_ char *edited = strdup("cluster = {\n  port = 1;\n};\n");
+
+	assert_int_equal(config_editor_add(&edited,
+					   (struct config_place){.section = CONFIG_MONITOR},
+					   json_pack("{s:s}", "name", "a")),
+			 0);
+	assert_int_equal(config_editor_add(&edited,
+					   (struct config_place){.section = CONFIG_MONITOR},
+					   json_pack("{s:s}", "name", "b\t")),
+			 0);
+	assert_non_null(strstr(edited, "(\n  { name = \"a\"; },\n  { name = \"b\\"));
+}
+
 TEST(a_fence_device_brings_and_takes_its_levels)
 {
 	begin();
@@ -247,6 +262,10 @@ TEST(a_fence_device_brings_and_takes_its_levels)
 	change(ADD, "device:b;agent=fence_apc_snmp;parameters.ip=10.0.1.9");
 	assert_string_equal(listed("n1", "fence"), "bmc1,a:1");
 	assert_string_equal(listed("n2", "fence"), "a:2+a:3");
+	change(SET, "device:a;name=pdu");
+	assert_string_equal(listed("n1", "fence"), "bmc1,pdu:1");
+	assert_string_equal(listed("n2", "fence"), "pdu:2+pdu:3");
+	change(SET, "pdu;name=a");
 	change(SET, "n1;fence=a:1+b:1,bmc1");
 	change(SET, "a;nodes=n1:5");
 	assert_string_equal(listed("n1", "fence"), "a:5+b:1,bmc1");

@@ -202,6 +202,25 @@ TEST(errors_name_the_nearest_word)
 	assert_refused("nginx;comment=a\nb", "control characters");
 }
 
+TEST(a_check_is_renamed)
+{
+	assert_replaces("nginx-check;name=alive", "\"nginx-check\"", "\"alive\"");
+	assert_value(edit(original(), "nginx-check;name=alive;retries=5"), "alive", "retries", "5");
+	assert_refused("nginx-check;name=postfix-check", "exists already");
+	assert_refused("nginx-check;name", "a name must have");
+	assert_refused("nginx-check;type=tcp", "add it again");
+	assert_refused("nginx;name=shop", "service=NAME");
+}
+
+TEST(one_address_changes_as_it_would_in_the_list)
+{
+	assert_value(edit(original(), "postfix-ip;address=10.0.0.9/24"), "postfix-check", "address",
+		     "10.0.0.9");
+	/* A new name spares the group its restart. */
+	assert_replaces("lan;address=10.0.1.2/24", "\"lan\"; address = \"10.0.1.1/24",
+			"\"router-ip\"; address = \"10.0.1.2/24");
+}
+
 TEST(shared_name_needs_its_kind)
 {
 	assert_refused("n3;comment=x", "monitor:n3 or node:n3");

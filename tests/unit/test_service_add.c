@@ -92,7 +92,8 @@ static const char *plan(const char *subcommand, const char *text, const char *fi
 	json_auto_t *reply = run_tool(subcommand, text, fields);
 	const json_t *error = field_get_object(reply, "error");
 
-	return format_text("%s%s %s", replace_all(field_get_string(reply, "text"), "\n\t\t  ", " "),
+	text = replace_all(field_get_string(reply, "text"), "\n\t\t  ", " ");
+	return format_text("%s%s %s", replace_all(text, "\n      ", " "),
 			   field_get_string(error, "name"), field_get_string(error, "text"));
 }
 
