@@ -211,7 +211,7 @@ $(B)/bin/holdfast-ocf: $(B)/obj/agent/drivers/ocf/main.o $(call lib,agent/driver
 	$(call own_link,$(call pkg,--libs libsystemd jansson))
 $(B)/bin/holdfast-tool: $(B)/obj/cli/tool/main.o $(call lib,$(TOOL) lib/service $(addprefix lib/,collect net proc store util varlink) $(CONFIG) $(RESOURCE) fence/run hb/wire $(CORE))
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle libbpf) $(EXPAT_LIBS) $(ZLIB_LIBS))
-$(B)/bin/holdfast-operation: $(B)/obj/agent/operations/main.o $(call lib,$(OPERATIONS) $(addprefix lib/,net proc service util varlink) $(CONFIG) hb/wire $(CORE))
+$(B)/bin/holdfast-operation: $(B)/obj/agent/operations/main.o $(call lib,$(OPERATIONS) $(addprefix lib/,net proc service util varlink) $(CONFIG) fence/run hb/wire $(CORE))
 	$(call own_link,$(call pkg,--libs libsystemd libnl-3.0 libconfig jansson nettle) $(EXPAT_LIBS))
 $(B)/bin/holdfast-import: cli/import/holdfast-import # loads its modules from its own directory
 	$(call say,LN,$@)mkdir -p $(@D); ln -sfn $(abspath $<) $@

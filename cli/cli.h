@@ -220,8 +220,8 @@ enum cli_exit cli_show_once_or_periodically(struct cli *cli, const struct cli_ar
 
 /* ---- Functions that implement the commands ---- */
 
-cli_function cli_show_status, cli_list_objects, cli_show_events, cli_explain_failover,
-	cli_failover_drill, cli_simulate, cli_group_is_active;
+cli_function cli_show_status, cli_list_objects, cli_show_events, cli_explain_failover, cli_simulate,
+	cli_group_is_active;
 cli_function cli_run_change_command, cli_set_timeout_ratio, cli_show_timeout_ratio, cli_script_run;
 cli_function cli_alert_test;
 cli_function cli_cluster_force_quorum, cli_show_availability;
@@ -237,10 +237,10 @@ cli_function cli_volume_create, cli_volume_resize, cli_volume_snapshot, cli_volu
 	cli_volume_unpair;
 cli_function cli_config_check, cli_config_apply, cli_config_export, cli_config_diff,
 	cli_config_show;
-cli_function cli_service_add, cli_service_check, cli_service_sync;
+cli_function cli_service_check, cli_service_sync;
 cli_function cli_service_list, cli_service_restart, cli_set;
 cli_function cli_token_create, cli_token_list, cli_token_revoke;
-cli_function cli_postgres_create, cli_postgres_promote, cli_postgres_set, cli_postgres_reset;
+cli_function cli_postgres_create, cli_postgres_promote;
 /* Table formats of `postgres list` and `node list`, passed to cli_list_objects(). */
 extern const struct render_kind cli_databases, cli_nodes;
 cli_function cli_disk_init, cli_disk_show, cli_disk_wipe;

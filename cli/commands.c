@@ -599,7 +599,7 @@ const struct cli_command cli_commands[] = {
 	 "Disables the units on every node, adds them to the running cluster as one group, and "
 	 "waits until the service answers. One running instance is adopted, and the others are "
 	 "stopped. A failure or Ctrl-C undoes all changes.",
-	 service_add_options, cli_service_add, NULL},
+	 service_add_options, cli_run_operation, NULL},
 	{"service remove", "SERVICE", 1, 1, "stop a systemd service and remove it from the cluster",
 	 "Also removes its addresses, disks and monitors, unless another service needs them.",
 	 service_remove_options, cli_run_operation, NULL},
@@ -896,12 +896,12 @@ const struct cli_command cli_commands[] = {
 	 "change PostgreSQL settings on all nodes",
 	 "Every node validates the change first. If a setting needs a restart, the servers "
 	 "restart one at a time, in the order that PostgreSQL requires.",
-	 postgres_set_options, cli_postgres_set, NULL},
+	 postgres_set_options, cli_run_operation, NULL},
 	{"postgres reset", "NAME...", 1, CLI_ARGS_MAX,
 	 "reset PostgreSQL settings to their values in postgresql.conf",
 	 "Removes the settings from postgresql.auto.conf on all nodes, and otherwise works like "
 	 "'holdfast postgres set'.",
-	 postgres_set_options, cli_postgres_reset, NULL},
+	 postgres_set_options, cli_run_operation, NULL},
 	{"postgres promote", "DATABASE NODE", 2, 2,
 	 "promote a stale replica if the up-to-date replica is permanently lost",
 	 "Without --accept-data-loss, the command only shows what would be lost. For a planned "
@@ -942,8 +942,9 @@ const struct cli_command cli_commands[] = {
 	 edit_options, cli_config_edit, NULL},
 	{"config log", "", 0, 0, "show who has changed the configuration, when and how", NULL,
 	 log_options, cli_config_log, NULL},
-	{"config revert", "VERSION", 1, 1, "return to an earlier version of the configuration",
-	 "'config log' has the numbers. Tokens, volumes and sites stay as they are now.",
+	{"config revert", "[VERSION]", 0, 1, "return to an earlier version of the configuration",
+	 "'config log' has the numbers; the default is the previous version. Tokens, volumes and "
+	 "sites stay as they are now.",
 	 set_options, cli_run_operation, NULL},
 	{"config check", "[FILE]", 0, 1, "check a configuration file and show its failover times",
 	 "The default for FILE is " CLI_DEFAULT_CONFIG
@@ -1023,7 +1024,7 @@ const struct cli_command cli_commands[] = {
 	 "Checks the cluster, shows the plan, causes the failover, verifies the result and "
 	 "restores the cluster.\n"
 	 "Exit status: 0 all steps succeeded, 1 a step failed.",
-	 drill_options, cli_failover_drill, NULL},
+	 drill_options, cli_run_operation, NULL},
 	{"import", "[FILE...]", 0, CLI_ARGS_MAX,
 	 "convert the configuration of another cluster manager",
 	 "Reads a Pacemaker, keepalived or CLUSTERPRO X configuration, by default the one on this "

@@ -258,9 +258,18 @@ static const struct {
 	{"services|service ls|service show|service status",
 	 "to list the services: holdfast service list"},
 	{"watchdog", "to enable the watchdog on all nodes: holdfast set cluster watchdog=true"},
-	{"rename|alert|alerts|undo|rollback", "to edit the configuration: holdfast config edit"},
-	{"configure|edit|resource create|resource delete|group create|group add|group delete",
-	 "to add a service: holdfast service add UNIT. For other resources: holdfast config edit"},
+	{"rename|monitor rename|fence rename",
+	 "to rename a monitor or a fence device: holdfast set OBJECT name=NAME. For a "
+	 "service, the key is service"},
+	{"undo|rollback", "to undo the last change of the configuration: holdfast config revert"},
+	{"alert|alerts", "to edit the configuration: holdfast config edit"},
+	{"address list", "to list the floating IPs: holdfast resource list"},
+	{"link list", "to list the addresses of a link: holdfast link set NUMBER. For the "
+		      "state of all links: holdfast status --heartbeats"},
+	{"notify list", "to see the notify program: holdfast set SERVICE"},
+	{"fence list", "to list the fence devices: holdfast fence status"},
+	{"configure|edit|resource create|resource delete|group create|group delete",
+	 "to add a service: holdfast service add UNIT. For other resources: holdfast resource add"},
 	{"downtime|uptime|outages|sla", "to report the downtime: holdfast availability [SERVICE]"},
 	{"log|logs|history|journal|why",
 	 "to see what happened: holdfast events, or holdfast explain [SERVICE]. A service's own "

@@ -4,28 +4,23 @@
 #include "cli/call.h"
 #include "cli/commands/change.h"
 #include "cli/text.h"
-#include "include/ipc/operation.h"
+#include "include/operation_client.h"
 #include "include/status.h"
 #include "lib/util/delegation.h"
-#include "lib/util/file.h"
 #include "lib/util/program.h"
 
-#include <errno.h>
 #include <signal.h>
 #include <string.h>
-#include <sys/prctl.h>
-#include <sys/socket.h>
-#include <sys/wait.h>
 
 /* ---- interruption ---- */
 
-static pid_t runner;
+static struct operation_client runner;
 static volatile sig_atomic_t last_signal;
 
 static void forward_signal(int number)
 {
 	last_signal = number;
-	(void)kill(runner, SIGINT);
+	(void)kill(runner.pid, SIGINT);
 }
 
 /*
@@ -46,36 +41,8 @@ static void handle_signals(void (*handler)(int))
 
 /* ---- the request ---- */
 
-/* A session of its own keeps the terminal's signals from the runner. Returns its socket. */
-static int start_runner(void)
-{
-	char path[PATH_MAX];
-	int fds[2], r = program_find_executable(OPERATION_PROGRAM, path);
-
-	if (r < 0)
-		return r;
-	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, fds) < 0)
-		return -errno;
-	(void)fflush(NULL);
-	runner = fork();
-	if (runner == 0) {
-		(void)signal(SIGINT, SIG_DFL);
-		if (setsid() >= 0 && prctl(PR_SET_PDEATHSIG, SIGINT) == 0 &&
-		    dup2(fds[1], STDIN_FILENO) >= 0) {
-			closefrom(3);
-			(void)execl(path, OPERATION_PROGRAM, "run", (char *)NULL);
-		}
-		_exit(CLI_FAILED);
-	}
-	r = runner < 0 ? -errno : fds[0];
-	(void)close(fds[1]);
-	if (r < 0)
-		(void)close(fds[0]);
-	return r;
-}
-
 /* Returns NULL if a word is not UTF-8. */
-static json_t *make_request(const struct cli *cli, const char *name, const struct cli_args *args,
+static json_t *make_request(struct cli *cli, const char *name, const struct cli_args *args,
 			    json_t *input)
 {
 	json_auto_t *arguments = json_array(), *options = json_object(), *owned = input;
@@ -87,31 +54,28 @@ static json_t *make_request(const struct cli *cli, const char *name, const struc
 		if (args->value[i])
 			r |= json_object_set_new(options, args->options[i].name,
 						 json_string(args->value[i]));
+	if (json_object_get(options, "timeout"))
+		r |= json_object_set_new(
+			options, "timeout",
+			json_integer((json_int_t)cli_option_duration_us(cli, args, "timeout", 0)));
 	return r ? NULL
 		 : json_pack("{s:s, s:s, s:s*, s:b, s:O, s:O, s:O*}", "operation", name, "socket",
 			     cli->socket, "host", cli->host, "interactive", cli->interactive,
 			     "arguments", arguments, "options", options, "input", owned);
 }
 
-static void send_message(FILE *stream, const json_t *message)
-{
-	_cleanup_free_ char *text = json_dumps(message, JSON_COMPACT);
-
-	if (!text || file_write_all(fileno(stream), text, strlen(text)) < 0)
-		(void)shutdown(fileno(stream), SHUT_WR);
-}
-
 /* ---- the replies ---- */
 
-static void print_line(FILE *out, const json_t *message)
+static void print_line(const struct cli *cli, FILE *out, const json_t *message)
 {
-	text_printf(out, "%s\n", field_get_string(message, "text"));
+	text_printf_color(out, cli->color && field_get_bool(message, "failed"), TEXT_BAD, "%s",
+			  field_get_string(message, "text"));
+	(void)fputc('\n', out);
 	(void)fflush(out);
 }
 
-static enum cli_exit ask(struct cli *cli, FILE *stream, const json_t *message)
+static enum cli_exit ask(struct cli *cli, const json_t *message)
 {
-	_cleanup_json_ json_t *yes = json_pack("{s:b}", "yes", true);
 	char option[64];
 	enum cli_exit code;
 
@@ -120,7 +84,7 @@ static enum cli_exit ask(struct cli *cli, FILE *stream, const json_t *message)
 	code = confirm_prompt(cli, option, field_get_string(message, "text"));
 	handle_signals(forward_signal);
 	if (code == CLI_OK)
-		send_message(stream, yes);
+		operation_client_agree(&runner);
 	return code;
 }
 
@@ -139,10 +103,10 @@ static enum cli_exit report_error(struct cli *cli, const json_t *message)
 				field_get_string(message, "name"), "%s", text);
 }
 
-static enum cli_exit follow(struct cli *cli, FILE *stream, json_t **ret_result)
+static enum cli_exit follow(struct cli *cli, json_t **ret_result)
 {
 	for (;;) {
-		_cleanup_json_ json_t *message = json_loadf(stream, JSON_DISABLE_EOF_CHECK, NULL);
+		_cleanup_json_ json_t *message = operation_client_read(&runner);
 		enum operation_message kind =
 			(enum operation_message)field_get_int(message, "kind");
 
@@ -161,14 +125,14 @@ static enum cli_exit follow(struct cli *cli, FILE *stream, json_t **ret_result)
 		}
 		if (kind == OPERATION_ERROR)
 			return report_error(cli, message);
-		if (kind == OPERATION_QUESTION && ask(cli, stream, message) != CLI_OK)
+		if (kind == OPERATION_QUESTION && ask(cli, message) != CLI_OK)
 			return cli->failure;
 		if (kind == OPERATION_NOTICE)
-			print_line(cli->err, message);
+			print_line(cli, cli->err, message);
 		/* With --json, the result has the plan. The web UI shows it as text too. */
 		if (kind == OPERATION_PROGRESS ||
 		    (kind == OPERATION_PLAN && (!cli->json || delegation_is_active())))
-			print_line(cli_progress_stream(cli), message);
+			print_line(cli, cli_progress_stream(cli), message);
 	}
 }
 
@@ -180,8 +144,7 @@ enum cli_exit cli_call_operation(struct cli *cli, const char *name, const struct
 	char reason[PROGRAM_REASON_SIZE];
 	struct varlink_client *probe;
 	enum cli_exit code;
-	FILE *stream;
-	int fd;
+	int r;
 
 	*ret_result = NULL;
 	if (!request)
@@ -191,19 +154,14 @@ enum cli_exit cli_call_operation(struct cli *cli, const char *name, const struct
 	if (!probe)
 		return cli->failure;
 	(void)varlink_client_free(probe);
-	fd = start_runner();
-	stream = fd < 0 ? NULL : fdopen(fd, "r");
-	if (!stream)
+	r = operation_client_start(&runner, request);
+	if (r < 0)
 		return cli_report_error(cli, CLI_FAILED, "NoTool",
 					"cannot run " OPERATION_PROGRAM ": %s",
-					program_strerror(fd < 0 ? fd : -errno, reason));
-	(void)signal(SIGPIPE, SIG_IGN);
+					program_strerror(r, reason));
 	handle_signals(forward_signal);
-	send_message(stream, request);
-	code = follow(&nonfatal, stream, ret_result);
-	(void)fclose(stream);
-	/* The nodes must be released before the user's next command. */
-	(void)waitpid(runner, NULL, 0);
+	code = follow(&nonfatal, ret_result);
+	operation_client_end(&runner);
 	handle_signals(SIG_DFL);
 	if (last_signal)
 		(void)raise(last_signal);

@@ -115,16 +115,6 @@ static json_t *fetch_simulation_input(struct cli *cli)
 	return call_agent(cli, "GetPrediction", NULL, CALL_TIMEOUT_US);
 }
 
-json_t *tool_simulate_config(struct cli *cli, const char *text)
-{
-	_cleanup_json_ json_t *state = fetch_simulation_input(cli);
-	char *argv[] = {(char *)TOOL, (char *)"simulate", (char *)"json", NULL};
-
-	if (json_object_set_new(state, "changed", json_pack("{s:s}", "config", text)) < 0)
-		return NULL;
-	return tool_run_and_parse_json(cli, argv, state);
-}
-
 json_t *tool_simulate_fault(struct cli *cli, const char *fault, const char *value)
 {
 	_cleanup_json_ json_t *state = fetch_simulation_input(cli);

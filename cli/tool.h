@@ -31,15 +31,13 @@ json_t *tool_run_and_parse_json(struct cli *cli, char *const argv[], const json_
 void config_suggest_detection_time(FILE *out, const json_t *status);
 
 cli_function cli_certificate_show, cli_certificate_renew;
-cli_function cli_run_setup_tool, cli_config_ticket, cli_run_archive_tool, cli_node_remove;
+cli_function cli_run_setup_tool, cli_config_ticket, cli_run_archive_tool;
 
 /*
  * Simulates a fault with the agent's decision code and returns the predicted effect on the groups.
  * `fault` is an option of `holdfast simulate`, such as "down", and `value` is its argument.
  */
 json_t *tool_simulate_fault(struct cli *cli, const char *fault, const char *value);
-/* Likewise predicts what the cluster does by itself once `text` is its configuration. */
-json_t *tool_simulate_config(struct cli *cli, const char *text);
 
 /* Returns the file name in a static buffer, prefixed with "./" if it would look like an option. */
 char *tool_escape_file_arg(struct cli *cli, const char *name);

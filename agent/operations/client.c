@@ -49,6 +49,13 @@ const char *operation_get_option(const struct operation *op, const char *name)
 	return json_string_value(json_object_get(op->options, name));
 }
 
+uint64_t operation_get_timeout_us(const struct operation *op, uint64_t default_us)
+{
+	const json_t *timeout = json_object_get(op->options, "timeout");
+
+	return timeout ? (uint64_t)json_integer_value(timeout) : default_us;
+}
+
 /* ---- messages ---- */
 
 void operation_send(const struct operation *op, enum operation_message kind, json_t *fields)

@@ -41,7 +41,7 @@ bool cluster_fail_call(struct operation *op, const struct varlink_client *client
 	return false;
 }
 
-static struct varlink_client *connect_node(struct operation *op, const char *node)
+struct varlink_client *cluster_connect(struct operation *op, const char *node)
 {
 	char error[VARLINK_HOST_ERROR_SIZE] = "";
 	struct varlink_client *client = NULL;
@@ -61,7 +61,7 @@ json_t *cluster_call(struct operation *op, const char *node, const char *method,
 		     uint64_t timeout_us)
 {
 	json_auto_t *owned = parameters;
-	_cleanup_client_ struct varlink_client *client = connect_node(op, node);
+	_cleanup_client_ struct varlink_client *client = cluster_connect(op, node);
 	json_t *reply = NULL;
 	int r = client ? varlink_client_call(client, method, TAKE_PTR(owned), timeout_us, &reply)
 		       : 0;
@@ -165,6 +165,13 @@ struct config *cluster_parse(struct operation *op, const char *text)
 	return NULL;
 }
 
+bool cluster_load_status(struct operation *op)
+{
+	op->status =
+		take_field(cluster_call(op, NULL, "GetStatus", NULL, OPERATION_CALL_US), "status");
+	return op->status;
+}
+
 bool cluster_load(struct operation *op)
 {
 	const char *permitted = delegation_get_config_hash();
@@ -177,9 +184,7 @@ bool cluster_load(struct operation *op)
 		return operation_fail(op, OPERATION_FAILED, "Conflict",
 				      "nothing was changed, because another command has changed "
 				      "the configuration meanwhile");
-	op->status =
-		take_field(cluster_call(op, NULL, "GetStatus", NULL, OPERATION_CALL_US), "status");
-	return op->status;
+	return cluster_load_status(op);
 }
 
 const char *cluster_find_version(const struct operation *op, const json_t *status,
@@ -236,7 +241,7 @@ bool cluster_command(struct operation *op, const char *method, const char *subje
 	/* A restart always waits, and has this limit for its stop and again for its start. */
 	const uint64_t restart_us = 2 * (uint64_t)field_get_int(parameters, "timeout_us");
 	const ha_time deadline = ha_time_add(clock_boottime(), COMMAND_US + restart_us);
-	_cleanup_client_ struct varlink_client *client = connect_node(op, NULL);
+	_cleanup_client_ struct varlink_client *client = cluster_connect(op, NULL);
 	json_auto_t *last = NULL;
 	int r;
 

@@ -126,6 +126,7 @@ static int begin(struct operation *op, const struct commit *commit, bool reserve
 		/* A node of version 0.11.0 would drop the text after the managed part. */
 		.text = operation_require(config_replace_managed_part(commit->text, commit->text)),
 		.leave_running = commit->leave_running,
+		.replaces_node = commit->replaces_node,
 		.may_discard_missed = commit->force};
 	op->release = commit_release;
 	is_prepared = reserves;
@@ -366,6 +367,7 @@ static void find_obstacle(struct operation *op, struct plan *plan)
 		return;
 	(void)commit_report_failure(op, &transaction, r, &planned);
 	plan->obstacle = TAKE_PTR(op->failure);
+	(void)json_object_set(plan->obstacle, "reasons", transaction.restart);
 }
 
 bool plan_add_commit(struct operation *op, struct plan *plan, struct commit commit)

@@ -53,8 +53,8 @@ void commit_report_problems(const struct operation *op, const struct transaction
 	}
 }
 
-bool commit_report_failure(struct operation *op, const struct transaction *t, int r,
-			   const struct commit *commit)
+static bool describe_failure(struct operation *op, const struct transaction *t, int r,
+			     const struct commit *commit)
 {
 	const struct txn_participant *failed = NULL;
 
@@ -76,6 +76,16 @@ bool commit_report_failure(struct operation *op, const struct transaction *t, in
 				      get_file_name(commit));
 	return operation_fail(op, r == -ETIMEDOUT && !failed ? OPERATION_TIMEOUT : OPERATION_FAILED,
 			      t->error_id, "%s", t->errmsg);
+}
+
+bool commit_report_failure(struct operation *op, const struct transaction *t, int r,
+			   const struct commit *commit)
+{
+	(void)describe_failure(op, t, r, commit);
+	(void)json_object_update_new(op->failure,
+				     json_pack("{s:b, s:o}", "is_in_doubt", t->commit_sent,
+					       "detail", status_string_to_json(t->errmsg)));
+	return false;
 }
 
 /* ---- the plan ---- */

@@ -59,6 +59,12 @@ json_t *cost_describe_new_protections(const struct config *from, const struct co
 		(void)json_array_append_new(
 			lines, json_string("if a node fails together with its fence devices, the "
 					   "failover waits for 'holdfast fence confirm'"));
+	if (to->fencing.n_devices > from->fencing.n_devices && to->takeover != TAKEOVER_FENCE &&
+	    !config_has_group_needing_fencing(to))
+		(void)json_array_append_new(
+			lines,
+			json_string("takeover is still \"lease\". To make failovers wait for "
+				    "fencing: holdfast set cluster takeover=fence"));
 	if (adds_watchdog(from, to))
 		(void)json_array_append_new(
 			lines, json_sprintf("a node whose holdfastd hangs for %s is reset",

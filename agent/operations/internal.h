@@ -13,8 +13,8 @@
 struct planner {
 	const char *name;
 	planner_fn *plan;
-	/* It must work even if the active configuration cannot be read, and loads what it needs. */
-	bool replaces_file;
+	/* It loads what it needs, because it must work without reading the configuration. */
+	bool loads_cluster;
 };
 
 /* These return NULL for an unknown name. */
@@ -69,6 +69,8 @@ extern typeof(catalog_find_step) *runner_find_step;
 _Noreturn void runner_start(struct operation *op, const struct plan *plan);
 /* Takes over the operation of a stored journal. */
 _Noreturn void runner_resume(struct operation *op, const json_t *record);
+/* Runs the part of an ended operation's undo that was postponed for the local node, if any. */
+void runner_complete_undo(struct operation *op, const json_t *record);
 /* Makes an interruption set *flag, until this is called with NULL. */
 void runner_forward_signal(volatile sig_atomic_t *flag);
 

@@ -19,7 +19,7 @@ static _Noreturn void plan_and_run(struct operation *op)
 	if (!planner)
 		operation_refuse(op, OPERATION_USAGE, "Usage", "there is no operation '%s'",
 				 op->name);
-	if (!planner->replaces_file && !cluster_load(op))
+	if (!planner->loads_cluster && !cluster_load(op))
 		operation_exit(op);
 	planner->plan(op, &plan);
 	runner_start(op, &plan);

@@ -51,6 +51,7 @@ static inline bool operation_has_option(const struct operation *op, const char *
 {
 	return operation_get_option(op, name);
 }
+uint64_t operation_get_timeout_us(const struct operation *op, uint64_t default_us);
 
 /* ---- messages to the client (client.c), which may have left ---- */
 
@@ -79,6 +80,8 @@ _Noreturn void operation_exit(struct operation *op);
 
 /* ---- calls to the daemons (cluster.c) ---- */
 
+/* Connects to `node`, or to op->host if that is NULL. Returns NULL with op->failure. */
+struct varlink_client *cluster_connect(struct operation *op, const char *node);
 /*
  * Calls a method on `node`, or on op->host if that is NULL. Takes ownership of `parameters`.
  * Returns a new reference to the reply, or NULL. Only the first of the two sets op->failure.
@@ -110,6 +113,8 @@ const char *cluster_find_version(const struct operation *op, const json_t *statu
 				 const char *version);
 /* Sets op->text, op->config and op->status. Returns false with op->failure. */
 bool cluster_load(struct operation *op);
+/* Sets only op->status, which needs no administrator. */
+bool cluster_load_status(struct operation *op);
 /* Returns the parsed text, or NULL with its first error in op->failure. */
 struct config *cluster_parse(struct operation *op, const char *text);
 /*

@@ -22,12 +22,14 @@ struct step_type {
 	const char *name; /* Journals have it, so it must not change. */
 	step_fn *run;	  /* may be NULL */
 	step_fn *undo;	  /* May be NULL. It also runs if `run` has failed halfway. */
+	/* May be NULL. It runs on each node of runner_postpone_undo(), once that node is back. */
+	step_fn *undo_on_return;
 	/* A failed undo ends the undoing, except for the steps with this flag. */
 	bool always_undoes;
 	/* Once it has begun, nothing is undone any more. */
 	bool is_final;
-	/* It changes nothing, so no other runner needs to repeat it. */
-	bool only_reports;
+	/* Its death leaves nothing that another runner would have to finish or undo. */
+	bool skips_journal;
 };
 
 struct plan {
@@ -37,7 +39,7 @@ struct plan {
 
 	/* Set by plan_add_commit(). */
 	bool stops_groups, stops_addresses, has_warnings;
-	/* A value of op->failure. A dry run shows such a plan, but a real run ends with it. */
+	/* A failure with "reasons". A dry run shows such a plan, but a real run ends with it. */
 	json_t *obstacle;
 
 	/* The runner asks this, unless `option` is given. NULL asks nothing. */
@@ -68,6 +70,9 @@ bool runner_is_interrupted(struct operation *op);
  * runner has taken over.
  */
 void runner_save_notes(struct operation *op);
+/* For an undo that cannot reach `node`. The node learns of it from the journal. */
+void runner_postpone_undo(struct operation *op, const char *node);
+bool runner_has_postponed_undo(const struct operation *op);
 
 /* Does nothing, and ends the part of a plan that is undone. */
 extern const struct step_type step_no_return;
@@ -83,6 +88,7 @@ struct commit {
 	bool leave_running;  /* as the option of `config apply` */
 	bool force;	     /* Discard a missed change, and accept an address that is unusable. */
 	bool brings_secrets; /* An earlier step stores the files of its new secrets. */
+	bool replaces_node;  /* An absent node may get another name or address (J10). */
 	bool only_checks;    /* The plan gets no step, and a later one calls commit_apply(). */
 	bool is_quiet;	     /* The planner describes the change, so the differences are details. */
 };

@@ -86,6 +86,18 @@ void runner_save_notes(struct operation *op)
 	journal_save(op);
 }
 
+void runner_postpone_undo(struct operation *op, const char *node)
+{
+	if (!runner_has_postponed_undo(op))
+		(void)json_object_set_new(op->notes, "postponed", json_object());
+	(void)json_object_set_new(json_object_get(op->notes, "postponed"), node, json_true());
+}
+
+bool runner_has_postponed_undo(const struct operation *op)
+{
+	return json_object_get(op->notes, "postponed");
+}
+
 /* Leaves the position at the last step that has begun. */
 static enum journal_state run_steps(struct operation *op)
 {
@@ -94,7 +106,7 @@ static enum journal_state run_steps(struct operation *op)
 	for (;; j->position++) {
 		const struct step_type *type = get_type(j, j->position);
 
-		if (type->run && !type->only_reports)
+		if (type->run && !type->skips_journal)
 			journal_save(op);
 		if (type->run && !type->run(op, get_arguments(j)))
 			return is_past_return(j) ? JOURNAL_FAILED : JOURNAL_UNDOING;
@@ -174,7 +186,7 @@ static bool needs_journal(const struct journal *j)
 	for (size_t i = 0; i < json_array_size(j->steps); i++)
 		if (get_type(j, i) == &step_commit)
 			n_commits++;
-		else if (!get_type(j, i)->only_reports && get_type(j, i) != &step_no_return)
+		else if (!get_type(j, i)->skips_journal && get_type(j, i) != &step_no_return)
 			n_others++;
 	return n_others > 0 || n_commits > 1;
 }
@@ -256,4 +268,27 @@ void runner_resume(struct operation *op, const json_t *record)
 	if (!can_continue(op, is_valid))
 		op->journal->state = JOURNAL_FAILED;
 	run_to_end(op);
+}
+
+/* ---- a node that has missed an undo ---- */
+
+void runner_complete_undo(struct operation *op, const json_t *record)
+{
+	struct journal *j = op->journal;
+	bool ok = true;
+
+	if (!journal_read(op, record) || !knows_all_steps(j) || !cluster_load(op) ||
+	    !field_get_bool(field_get_object(op->notes, "postponed"),
+			    field_get_string(op->status, "self")))
+		return;
+	op->is_resumed = true;
+	*j->id = '\0'; /* The journal has ended. */
+	varlink_set_audit_context("holdfastd", j->title);
+	for (j->position = json_array_size(j->steps); ok && j->position-- > 0;) {
+		step_fn *undo = get_type(j, j->position)->undo_on_return;
+
+		ok = !undo || undo(op, get_arguments(j));
+	}
+	record_event(op, journal_state_names[ok ? JOURNAL_UNDONE : JOURNAL_FAILED],
+		     ok ? "also on this node, which was away" : operation_get_cause(op));
 }

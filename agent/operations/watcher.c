@@ -104,6 +104,22 @@ static bool look_after(struct watcher *w)
 	return status;
 }
 
+/* A node that has just returned knows the cluster's configuration only once it has quorum. */
+static void complete_undo(struct watcher *w, const char *directory)
+{
+	json_auto_t *record = NULL;
+
+	(void)snprintf(w->record_path, PATH_MAX, "%s/%s.ended", directory, w->journal.id);
+	record = json_load_file(w->record_path, 0, NULL);
+	if (!json_object_get(field_get_object(record, "notes"), "postponed"))
+		return;
+	while (cluster_load_status(&w->op) && !field_get_bool(w->op.status, "quorate")) {
+		json_decref((json_t *)(uintptr_t)w->op.status);
+		(void)sleep(1);
+	}
+	runner_complete_undo(&w->op, record);
+}
+
 /* Returns the lock that keeps a second watcher away, or -1. */
 static int claim(const struct watcher *w)
 {
@@ -144,5 +160,6 @@ int watcher_run(const char *socket, const char *directory, const char *id)
 		was_alive = is_alive;
 		(void)poll(NULL, 0, POLL_MS);
 	}
+	complete_undo(&w, directory);
 	return EX_OK;
 }

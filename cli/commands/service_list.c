@@ -2,7 +2,6 @@
 /* `holdfast service list` and `service restart`, and the client of `service add`. */
 #include "cli/call.h"
 #include "cli/commands/change.h"
-#include "cli/operation.h"
 #include "cli/render/render.h"
 #include "cli/text.h"
 
@@ -58,12 +57,4 @@ enum cli_exit cli_service_restart(struct cli *cli, const struct cli_args *args)
 	named.userdata = change;
 	named.arg[0] = field_get_string(service, change->kind);
 	return cli_restart(cli, &named);
-}
-
-enum cli_exit cli_service_add(struct cli *cli, const struct cli_args *args)
-{
-	uint64_t timeout_us = cli_option_duration_us(cli, args, "timeout", 0);
-
-	return cli_run_operation_with_input(
-		cli, args, json_pack("{s:I}", "timeout_us", (json_int_t)timeout_us));
 }

@@ -68,12 +68,20 @@ enum cli_exit cli_set(struct cli *cli, const struct cli_args *args)
 
 /* ---- fence devices ---- */
 
-static bool names_secret_file(const struct cli_args *args)
+/* Returns whether a new device lacks a password that its agent could use. */
+static bool may_need_password(struct cli *cli, const struct cli_args *args)
 {
-	for (size_t i = 1; i < CLI_ARGS_MAX && args->arg[i]; i++)
+	const char *agent = NULL;
+
+	for (size_t i = 1; i < CLI_ARGS_MAX && args->arg[i]; i++) {
 		if (strncmp(args->arg[i], "secrets", strlen("secrets")) == 0)
-			return true;
-	return false;
+			return false;
+		if (strncmp(args->arg[i], "agent=", strlen("agent=")) == 0)
+			agent = args->arg[i] + strlen("agent=");
+	}
+	return agent &&
+	       !field_get_bool(config_describe_keys(cli, cli->command, args->arg[0], agent),
+			       "has_no_password");
 }
 
 /* Returns "" if the command is to leave the password alone. */
@@ -92,7 +100,7 @@ static const char *read_password(struct cli *cli, const struct cli_args *args)
 	if (cli_has_option(args, "ask-password") && !cli->interactive)
 		cli_usage_error(cli, "--ask-password needs a terminal. Use --password-file");
 	if (cli_has_option(args, "ask-password") ||
-	    (is_new && cli->interactive && !names_secret_file(args)))
+	    (is_new && cli->interactive && may_need_password(cli, args)))
 		return getpass("Password of the device (Enter for none): ") ?: "";
 	return "";
 }

@@ -7,15 +7,16 @@
  * With `holdfast node add`, the machine becomes an additional node, and waits until the cluster
  * applies the configuration that includes it (J3).
  *
- * All nodes validate a changed configuration before the machine receives the cluster key. A witness
- * receives only a ticket with a key of its own (docs/design/witness.md).
+ * holdfast-operation applies a changed configuration. All nodes have validated it when the runner
+ * asks its question, and only then does the machine receive the cluster key. A witness receives
+ * only a ticket with a key of its own (docs/design/witness.md).
  */
 #include "cli/setup/internal.h"
 
 #include "include/config_editor.h"
 #include "include/config.h"
-#include "include/config_client.h"
 #include "include/config_values.h"
+#include "include/operation_client.h"
 #include "include/status.h"
 #include "lib/util/address.h"
 #include "lib/util/authority_file.h"
@@ -49,9 +50,9 @@ struct new_node {
 	/* The machine is a witness, and `links` has its measured paths. */
 	bool is_measured;
 	struct witness_link links[LINKS_MAX];
-	/* The change of the configuration. Its `text` is NULL if none is needed. */
-	struct transaction txn;
-	char *next_config; /* owns that text */
+	char *next_config; /* NULL if the configuration does not change */
+	struct operation_client runner;
+	bool may_have_changed; /* The cluster was told to apply next_config. */
 	char errmsg[SETUP_ERRMSG_SIZE];
 };
 
@@ -129,24 +130,6 @@ static int load_cluster_config(struct new_node *s)
 	return 0;
 }
 
-static int fetch_cluster_status(struct new_node *s)
-{
-	struct varlink_client *client = NULL;
-	json_auto_t *reply = NULL;
-	int r = varlink_client_connect(s->config->socket_path, &client);
-
-	if (r >= 0)
-		r = varlink_client_call(client, AGENT "GetStatus", NULL, CALL_US, &reply);
-	(void)varlink_client_free(client);
-	if (r < 0)
-		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r,
-				  "holdfastd is not running on this machine. Run this command on a "
-				  "working node");
-	json_decref(s->txn.status);
-	s->txn.status = json_incref(json_object_get(reply, "status"));
-	return 0;
-}
-
 /*
  * A node that is replaced must be gone, or it would compete with the new machine. A change of the
  * node list completes only when all other nodes take part (J4).
@@ -156,7 +139,7 @@ static int check_node_state(struct new_node *s, const json_t *node)
 	const char *name = field_get_string(node, "name");
 
 	if (s->is_addition || strcmp(name, s->name) != 0) {
-		if ((!s->is_addition && !s->txn.text) || field_equals(node, "state", "member"))
+		if ((!s->is_addition && !s->next_config) || field_equals(node, "state", "member"))
 			return 0;
 		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EBUSY,
 				  "all nodes must be online for this change, but %s is not. Start "
@@ -181,18 +164,26 @@ static int check_node_state(struct new_node *s, const json_t *node)
 
 static int check_cluster_is_ready(struct new_node *s)
 {
-	const json_t *node;
-	char hash[17];
-	int r = fetch_cluster_status(s);
+	struct varlink_client *client = NULL;
+	json_auto_t *reply = NULL;
+	const json_t *status, *node;
+	int r = varlink_client_connect(s->config->socket_path, &client);
 
-	(void)snprintf(hash, sizeof hash, "%016" PRIx64, s->config->hash);
-	if (r >= 0 && !field_equals(s->txn.status, "config_hash", hash))
+	if (r >= 0)
+		r = varlink_client_call(client, AGENT "GetStatus", NULL, CALL_US, &reply);
+	(void)varlink_client_free(client);
+	if (r < 0)
+		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r,
+				  "holdfastd is not running on this machine. Run this command on a "
+				  "working node");
+	status = json_object_get(reply, "status");
+	if (strtoull(field_get_string(status, "config_hash"), NULL, 16) != s->config->hash)
 		return set_errmsg(
 			s->errmsg, SETUP_ERRMSG_SIZE, -ESTALE,
 			SETUP_DIRECTORY
 			"/" SETUP_CONFIG " has edits that were not applied, or the configuration "
 			"has just changed. Apply or revert any edits, and repeat this command");
-	field_each (node, s->txn.status, "nodes")
+	field_each (node, status, "nodes")
 		r = r < 0 ? r : check_node_state(s, node);
 	return r;
 }
@@ -266,7 +257,7 @@ static int set_next_config(struct new_node *s, const char *next)
 	(void)config_free(config);
 	if (r < 0)
 		return r;
-	s->txn.text = s->next_config = strdup(next);
+	s->next_config = strdup(next);
 	if (!s->next_config)
 		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -ENOMEM, "out of memory");
 	return 0;
@@ -422,7 +413,7 @@ static struct new_witness describe_witness(const struct new_node *s)
 {
 	return (struct new_witness){.name = s->machine.name,
 				    .client = s->client,
-				    .config_text = s->txn.text,
+				    .config_text = s->next_config,
 				    .local_name = s->self.name};
 }
 
@@ -475,7 +466,6 @@ static int wait_for_new_machine(struct new_node *s)
 		join_reject_machine(s->client, s->errmsg);
 		s->client = varlink_client_free(s->client);
 		free(TAKE_PTR(s->next_config));
-		s->txn.text = NULL;
 	}
 	return 0;
 }
@@ -490,48 +480,61 @@ static int call_new_machine(struct new_node *s, const char *method, json_t *para
 
 /* ---- The change ---- */
 
+/* `error` is the runner's last message, or NULL if it has died. */
+static int report_runner_failure(struct new_node *s, const json_t *error)
+{
+	const char *text = error ? field_get_string(error, "text") : OPERATION_PROGRAM " has died";
+
+	s->may_have_changed &= !error || field_get_bool(error, "is_in_doubt");
+	if (s->may_have_changed)
+		return set_errmsg(
+			s->errmsg, SETUP_ERRMSG_SIZE, -EINPROGRESS,
+			"%.500s. The change may still complete. To check: holdfast status", text);
+	if (*field_get_string(error, "detail"))
+		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EIO, "nothing was changed: %.600s",
+				  field_get_string(error, "detail"));
+	return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EIO, "%.600s", text);
+}
+
+/* Returns 0 at the runner's question, and at its end. */
+static int follow_runner(struct new_node *s)
+{
+	for (;;) {
+		json_auto_t *message = operation_client_read(&s->runner);
+		json_int_t kind = field_get_int(message, "kind");
+
+		if (!message || kind == OPERATION_ERROR)
+			return report_runner_failure(s, message);
+		if (kind == OPERATION_QUESTION || kind == OPERATION_END)
+			return 0;
+		if (kind == OPERATION_NOTICE)
+			(void)fprintf(stderr, "%s\n", field_get_string(message, "text"));
+	}
+}
+
 static int prepare_config_change(struct new_node *s)
 {
-	struct transaction *t = &s->txn;
+	json_auto_t *request = json_pack("{s:s, s:s, s:[s], s:{s:s, s:o}}", "operation",
+					 s->is_addition ? "node add" : "node replace", "socket",
+					 s->config->socket_path, "arguments", s->machine.name,
+					 "input", "text", s->next_config, "base_hash",
+					 json_sprintf("%016" PRIx64, s->config->hash));
 	int r;
 
 	(void)printf("waiting for all nodes to check the configuration with %s\n", s->machine.name);
-	t->socket = s->config->socket_path;
-	t->replaces_node = !s->is_addition;
-	r = config_txn_prepare(t);
-	if (r < 0)
-		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r, "nothing was changed: %.600s",
-				  t->errmsg);
-	/* The list names the changes first, and then the obstacle. */
-	if (json_array_size(t->restart))
-		return set_errmsg(
-			s->errmsg, SETUP_ERRMSG_SIZE, -EBUSY,
-			"nothing was changed, because the running cluster cannot accept %s: %s",
-			s->machine.name,
-			json_string_value(
-				json_array_get(t->restart, json_array_size(t->restart) - 1)));
-	if (json_array_size(t->running))
-		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EBUSY,
-				  "nothing was changed: group %s must be stopped first",
-				  json_string_value(json_array_get(t->running, 0)));
-	return 0;
+	r = operation_client_start(&s->runner, request);
+	return r < 0 ? set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r,
+				  "cannot run " OPERATION_PROGRAM ": %s", strerror(-r))
+		     : follow_runner(s);
 }
 
 /* Returns -EINPROGRESS if the change has not completed, but may still do so. */
 static int commit_config_change(struct new_node *s)
 {
-	int r;
-
 	(void)printf("waiting for holdfastd to restart on one node after the other\n");
-	r = config_txn_commit(&s->txn);
-	if (r >= 0)
-		return 0;
-	if (!s->txn.commit_sent)
-		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, r, "nothing was changed: %.600s",
-				  s->txn.errmsg);
-	return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -EINPROGRESS,
-			  "%.500s. The change may still complete. To check: holdfast status",
-			  s->txn.errmsg);
+	s->may_have_changed = true;
+	operation_client_agree(&s->runner);
+	return follow_runner(s);
 }
 
 static int hand_over_files(struct new_node *s)
@@ -542,8 +545,8 @@ static int hand_over_files(struct new_node *s)
 		return r;
 	if (s->with_cluster_key) /* The machine is a witness. */
 		(void)json_object_del(s->files, AUTHORITY_FILE);
-	if (s->txn.text &&
-	    json_object_set_new(s->files, SETUP_CONFIG, json_string(s->txn.text)) < 0)
+	if (s->next_config &&
+	    json_object_set_new(s->files, SETUP_CONFIG, json_string(s->next_config)) < 0)
 		return set_errmsg(s->errmsg, SETUP_ERRMSG_SIZE, -ENOMEM, "out of memory");
 	return call_new_machine(s, SETUP_INTERFACE "Write", json_pack("{s:O}", "files", s->files));
 }
@@ -577,11 +580,11 @@ static int admit_added_node(struct new_node *s)
 /* The daemon starts last, because it must not vote while any node accepts the old machine (J10). */
 static int admit_replacement(struct new_node *s)
 {
-	int r = s->txn.text ? commit_config_change(s) : 0;
+	int r = s->next_config ? commit_config_change(s) : 0;
 
 	if (r >= 0)
 		r = start_new_machine(s, false);
-	if (r < 0 && s->txn.commit_sent)
+	if (r < 0 && s->may_have_changed)
 		log_notice("if the cluster now lists %s, finish with: holdfast node replace %s",
 			   s->machine.name, s->machine.name);
 	return r;
@@ -616,7 +619,7 @@ static int provision_new_machine(struct new_node *s)
 	if (r >= 0)
 		/* Up to ten minutes have passed. */
 		r = check_cluster_is_ready(s);
-	if (r >= 0 && s->txn.text)
+	if (r >= 0 && s->next_config)
 		r = prepare_config_change(s);
 	if (r >= 0)
 		r = hand_over_and_admit(s);
@@ -643,7 +646,7 @@ static int add_or_replace_node(const struct setup_options *options, bool is_addi
 	else
 		(void)printf("the new machine is %s %s of the cluster\n",
 			     s->machine.witness ? "the witness" : "node", s->machine.name);
-	config_txn_cleanup(&s->txn);
+	operation_client_end(&s->runner);
 	(void)varlink_client_free(s->client);
 	(void)config_free(s->config);
 	json_decref(s->files);

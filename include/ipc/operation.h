@@ -7,8 +7,9 @@
  * Each message is one JSON object on the program's standard input, which is a socket.
  *
  * The client sends the request: {operation, socket, host, interactive, arguments, options, input}.
- * `options` maps the name of each given option to its value. `input` has what only the client can
- * read, such as a file or a password. SIGINT asks the program to give up.
+ * `options` maps the name of each given option to its text, and "timeout" to microseconds. `input`
+ * has what only the client can read, such as a file or a password. SIGINT asks the program to give
+ * up.
  *
  * The program sends messages with a "kind" from the following list, and a "text".
  */
@@ -17,11 +18,14 @@
 
 enum operation_message {
 	OPERATION_PLAN,	    /* a line of the plan, which the result repeats as fields */
-	OPERATION_PROGRESS, /* with "step", "position" and "total" while a step runs */
+	OPERATION_PROGRESS, /* with "failed", and "step", "position" and "total" in a step */
 	OPERATION_NOTICE,   /* a warning or an explanation, for standard error */
 	/* "option" confirms it without a terminal. The client replies {"yes": true}, or leaves. */
 	OPERATION_QUESTION,
-	/* With "name". For a failed call, "errno", "error" and "parameters" replace both. */
+	/*
+	 * With "name". For a failed call, "errno", "error" and "parameters" replace both.
+	 * A failed transaction has a "detail", and "is_in_doubt" if it may still take effect.
+	 */
 	OPERATION_ERROR,
 	OPERATION_END, /* with "exit", which is enum operation_exit, and possibly "result" */
 };

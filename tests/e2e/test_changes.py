@@ -1,16 +1,14 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """The runner of operations: objects without an editor, the history, and an end in any case."""
 import json
-import os
 import re
-import signal
-import subprocess
 import time
 from pathlib import Path
 
 import pytest
 
-from lib import BIN, VIP, Cluster, process_tree, sh
+from interruptions import interrupt, journals
+from lib import BIN, VIP, Cluster, sh
 from power import PoweredCluster
 from test_member_change import FakeServiceManager, known_node_names, link_statuses
 from test_member_change import make_supervised_cluster
@@ -67,6 +65,9 @@ def test_objects_need_no_editor(c):
     c.cli('n1', 'address', 'add', 'web', f'{OTHER}/24')
     assert 'already' in refusal(c, 'address', 'add', 'web', OTHER)
     c.run_in('c', 'ping', '-c1', '-W5', OTHER)
+    c.cli('n1', 'address', 'set', OTHER, 'address=10.90.0.102/24', '--yes')
+    c.run_in('c', 'ping', '-c1', '-W5', '10.90.0.102')
+    c.cli('n1', 'config', 'revert', '--yes')
     c.cli('n2', 'address', 'remove', OTHER, '--yes')
     assert values(c, 'n1', 'web')['address'] == f'{VIP}/24'
 
@@ -76,7 +77,8 @@ def test_objects_need_no_editor(c):
     c.cli('n1', 'group', 'move', 'web', '--wait')
     c.wait('the notification', lambda: told.exists() and 'it moved' in told.read_text())
     c.cli('n1', 'notify', 'remove', 'web')
-    c.cli('n1', 'monitor', 'remove', 'space')
+    c.cli('n1', 'monitor', 'set', 'space', 'name=room')
+    c.cli('n1', 'monitor', 'remove', 'room')
     assert not c.status('n2')['monitors'] and not values(c, 'n2', 'web')['notify']
 
 
@@ -136,6 +138,7 @@ def test_maintenance_has_an_author_a_reason_and_an_end(c):
     assert 'one line' in refusal(c, 'maintenance', 'on', '--reason', 'a\nb')
     c.cli('n2', 'maintenance', 'on', '--group', 'web', '--reason', 'new "disk"', '--for', '1h')
     [problem] = maintenance(c, 'n1')
+    assert problem['command'] == 'holdfast maintenance off --group web'
     assert (problem['author'], problem['reason']) == ('root', 'new "disk"')
     assert 3500 < problem['until_wall_us'] / 1e6 - time.time() <= 3600
     assert 'new "disk"' in c.cli('n1', 'status', check=False).stdout
@@ -208,35 +211,6 @@ def test_no_text_of_an_edit_is_dropped(c):
 
 
 # ---- An operation always ends ----
-
-
-def journals(c, node, state):
-    found = []
-    for path in Path(c.dir, node, 'state/operations').glob(f'*.{state}'):
-        try:
-            found.append(json.loads(path.read_text()))
-        except FileNotFoundError:
-            pass
-    return found
-
-
-def interrupt(c, words, record, victim):
-    """Runs a command on n1, and kills `victim` when the journal has its record number `record`.
-    Returns False if the command has ended before that."""
-    command = [f'{BIN}/holdfast', '--socket', c.socket('n1'), *words, '--yes']
-    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as client:
-        while not any(j['sequence'] >= record for j in journals(c, 'n2', 'open')):
-            if client.poll() is not None:
-                return False
-            time.sleep(0.001)
-        runners = [pid for pid in process_tree(client.pid) if pid != client.pid]
-        if victim == 'node':
-            for pid in runners:
-                os.kill(pid, signal.SIGSTOP)
-            c.power_off('n1')
-        for pid in [client.pid] if victim == 'client' else runners:
-            sh('kill', '-KILL', str(pid), check=False)
-    return True
 
 
 def wait_for_end(c, victim):

@@ -7,7 +7,7 @@ import subprocess
 
 import pytest
 
-from lib import BIN, TOP, check, report
+from lib import BIN, TOP, check, process_tree, report
 from test_groups import ServiceCluster, group_config, script_monitor
 
 pytestmark = pytest.mark.netns
@@ -67,7 +67,8 @@ def node_mode(c, node):
 
 @pytest.mark.root
 @pytest.mark.slow
-def test_killed_drill_leaves_no_fault(use_cluster):
+@pytest.mark.parametrize('victim', ['client', 'runner'])
+def test_killed_drill_leaves_no_fault(use_cluster, victim):
     """A drill that is killed at any point leaves no node stopped and no monitor failing.
 
     The same holds if the node that runs the drill loses power, or if the daemon of the stopped node
@@ -101,7 +102,8 @@ def test_killed_drill_leaves_no_fault(use_cluster):
         c.wait(what, lambda: point(owner) or not goes_on(c, p))
         if left:
             left(at, owner)
-        p.kill()
+        for pid in process_tree(p.pid) if victim == 'runner' else [p.pid]:
+            os.kill(pid, signal.SIGKILL)
         p.wait()
         c.repair('sapp', 'slow-start')
         if after:
@@ -150,12 +152,15 @@ def test_killed_drill_leaves_no_fault(use_cluster):
     c.order('sapp', 'slow-start')
     p = start_drill(c, at, 'node')
     c.wait('it to have stopped', lambda: stopped(owner) or not goes_on(c, p))
-    p.send_signal(signal.SIGSTOP)  # the drill sends no further commands
+    processes = process_tree(p.pid)
+    for pid in processes:
+        os.kill(pid, signal.SIGSTOP)  # the drill sends no further commands
     c.repair('sapp', 'slow-start')
     c.cli(at, 'node', 'start', owner, '--wait')
     c.wait('it to be back', lambda: is_cluster_healthy(c, c.names))
     c.cli(at, 'node', 'stop', owner, '--yes', '--wait')
-    p.kill()
+    for pid in processes:
+        os.kill(pid, signal.SIGKILL)
     p.wait()
     # The move also serves as a delay: if the node had wrongly been started, it would rejoin before
     # the move completes.

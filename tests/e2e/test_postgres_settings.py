@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from interruptions import interrupt, journals
 from lib import report
 from postgres_cluster import pair
 
@@ -82,6 +83,29 @@ def test_postgres_set_rejects_or_reverts(use_cluster):
         assert failed.returncode == 1 and words in failed.stderr, failed.stderr
         assert (read_auto_conf(c), c.postmaster('n1')) == before
     assert c.settle() == 'n1' and show(c, 'work_mem') == {'5MB'}
+    c.check_rows('in the end')
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize('victim', ['client', 'runner', 'node'])
+def test_interrupted_postgres_set_leaves_the_nodes_alike(use_cluster, victim):
+    c = use_cluster(pair())
+    for record in 1, 2, 3:
+        settings = f'max_connections={100 + record}', f'work_mem={10 + record}MB'
+        if not interrupt(c, ['postgres', 'set', *settings], record, victim):
+            break
+        c.wait('the end', lambda: not journals(c, 'n2', 'open'), limit=120)
+        if victim == 'node':
+            c.boot('n1')
+        c.wait('the end on n1', lambda: not journals(c, 'n1', 'open'), limit=60)
+        c.settle()
+        c.wait('equal values', lambda: len(show(c, 'work_mem')) == 1)
+        c.wait_forwarding()
+    assert record > 1
+    for journal in journals(c, 'n2', 'ended'):
+        assert 'settings' not in journal['notes']
+        assert victim != 'runner' or journal['state'] == 'finished'
+    assert victim != 'runner' or len(show(c, 'max_connections')) == 1
     c.check_rows('in the end')
 
 

@@ -31,8 +31,10 @@ def test_service_is_removed_with_its_later_parts(c):
     url = f'http://{ADDRESS}/hostname'
     c.run('n1', f'holdfast set app address=10.0.0.100/24,10.0.0.101/24 check={url} --yes')
     assert list_services(c)['app']['checks'] == [url]
+    assert url in c.run('n1', 'holdfast monitor list --json')
     viewer = 'runuser -u games -g holdfast-view --'
     assert 'hostname' not in list_services(c, viewer)['app']['checks'][0]
+    assert url not in c.run('n1', f'{viewer} holdfast monitor list --json')
     assert '10.0.0.101' in c.run('n1', 'holdfast service remove app --yes')
     assert list(list_services(c)) == ['other'] and not c.status('n1')['monitors']
     c.on_hosts('! ip address | grep 10.0.0.10[01]')
@@ -72,3 +74,19 @@ def test_addition_ends_although_it_is_killed(c, victim, moment):
         ['disabled', 'inactive'],
     ]
     assert list_services(c)['app']['checks']
+
+
+def test_node_that_has_missed_an_undo_enables_its_unit_again(c):
+    gate = 'touch /run/reached; while [ -e /var/hold ]; do sleep 0.1; done; exit 1'
+    c.install_unit(f'ExecStart={SERVER} 8080\nExecStartPre=/bin/sh -c "{gate}"')
+    c.on_hosts('systemctl enable app')
+    c.run('n1', 'touch /var/hold')
+    command = c.terminal('n3', f'{ADD} --isolate --yes')
+    c.wait_for('n1', 'test -e /run/reached')
+    c.die('n2')
+    c.wait_members('n3', ['n1', 'n3'])
+    c.run('n1', 'rm /var/hold')
+    assert command.finish() and 'when it returns' in command.output, command.output
+    c.boot('n2')
+    c.wait_for('n2', 'systemctl is-enabled app')
+    c.wait('the event', lambda: c.events('n2', 'operation-undone'))

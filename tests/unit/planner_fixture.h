@@ -173,6 +173,10 @@ static inline struct operation parse_request(const char *line)
 			(void)json_array_append_new(arguments, json_string(word));
 		}
 	}
+	if (json_object_get(options, "timeout")) /* in microseconds */
+		(void)json_object_set_new(
+			options, "timeout",
+			json_integer(strtoll(field_get_string(options, "timeout"), NULL, 10)));
 	return (struct operation){.name = "test",
 				  .socket = "",
 				  .arguments = arguments,

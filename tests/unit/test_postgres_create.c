@@ -3,7 +3,7 @@
  * The decisions of `holdfast postgres create` that protect data (U50 to U53). The command runs on
  * n1. The daemon, its steps on n1 and n2 and the change of the configuration are faked.
  */
-#include "agent/operations/postgres/create.h"
+#include "agent/operations/postgres/postgres.h"
 #include "include/config_editor.h"
 #include "tests/unit/action_log.h"
 #include "tests/unit/planner_fixture.h"
@@ -96,7 +96,9 @@ FAKE(int, poll)(struct pollfd *fds, nfds_t n, int timeout_ms)
 
 static void plan_creation(struct operation *op, struct plan *plan)
 {
-	op->input = parse_json("{'address': '10.0.0.100/24', 'timeout_us': 200000}");
+	op->input = parse_json("{'address': '10.0.0.100/24'}");
+	(void)json_object_set_new((json_t *)(uintptr_t)op->options, "timeout",
+				  json_integer(200000));
 	plan_postgres_create(op, plan);
 }
 

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * `holdfast postgres create` (docs/design/postgres-admin.md, U50 to U53). op->notes has all that
- * the steps need: the "database", the "input" of every call, whose "nodes" begin with the
+ * `holdfast postgres create` (docs/design/postgres-admin.md, U50 to U53). op->notes also has the
  * "primary", "timeout_us", and what "save-state" has returned for each node, as "saved".
  */
-#include "agent/operations/postgres/create.h"
+#include "agent/operations/postgres/postgres.h"
 
 #include "include/config_editor.h"
 #include "include/ipc/postgres.h"
-#include "lib/service/message.h"
 #include "lib/util/parse.h"
 
 #include <poll.h>
@@ -16,71 +14,10 @@
 #include <sys/random.h>
 
 #define COMMAND_TIMEOUT_US (60 * USEC_PER_SEC)
-#define POLL_MS		   100
+#define FAILURE_TIMEOUT_US (30 * USEC_PER_SEC)
 #define UNDO_GUIDE	   "See \"Removing a database from Holdfast\" in the PostgreSQL guide"
 
 #define refuse_usage(op, ...) operation_refuse(op, OPERATION_USAGE, "Usage", __VA_ARGS__)
-#define add_problem(...)      strings_append(get_problems(), message_format(__VA_ARGS__))
-
-/* Returns the errors so far, each of which names its node. */
-static json_t *get_problems(void)
-{
-	static json_t *problems;
-
-	return problems = problems ?: operation_require(json_array());
-}
-
-/* With --json, the result has both the error and the problems. */
-static bool fail(struct operation *op, const char *name, const char *outcome)
-{
-	static size_t n_reported;
-
-	for (; n_reported < json_array_size(get_problems()); n_reported++)
-		operation_say(op, OPERATION_NOTICE, "%s", strings_get(get_problems(), n_reported));
-	op->result = json_pack("{s:{s:s, s:s}, s:O}", "error", "name", name, "message", outcome,
-			       "problems", get_problems());
-	operation_say(op, OPERATION_NOTICE, "holdfast: %s", outcome);
-	return operation_fail(op, OPERATION_FAILED, "", "%s", outcome);
-}
-
-static json_t *get_nodes(const struct operation *op)
-{
-	return json_object_get(json_object_get(op->notes, "input"), "nodes");
-}
-
-static const char *get_host(const struct operation *op, const char *node)
-{
-	return field_equals(op->status, "self", node) ? NULL : node;
-}
-
-/*
- * Takes ownership of `input`, which may be NULL. Returns NULL if the step did not run. The output
- * is untrusted, because the step runs as the PostgreSQL user.
- */
-static json_t *run_step(struct operation *op, const char *node, const char *step, json_t *input)
-{
-	struct operation attempt = {.socket = op->socket};
-	const json_t *text;
-	json_t *output;
-
-	input = input ?: json_object();
-	(void)json_object_update(input, json_object_get(op->notes, "input"));
-	output = json_object_get(cluster_call(&attempt, get_host(op, node), "DatabaseStep",
-					      json_pack("{s:s, s:s, s:o}", "database",
-							field_get_string(op->notes, "database"),
-							"step", step, "input", input),
-					      POSTGRES_STEP_TIMEOUT_US + OPERATION_CALL_US),
-				 "output");
-	if (!output)
-		add_problem("%s: the node did not complete the step %s: %s", node, step,
-			    operation_get_cause(&attempt));
-	field_each (text, output, "problems")
-		add_problem("%s: %s", node, json_string_value(text) ?: "invalid output");
-	field_each (text, output, "notes")
-		operation_say(op, OPERATION_PROGRESS, "%s: %s", node,
-			      json_string_value(text) ?: "");
-	return output;
-}
 
 /*
  * Copies only the named fields, so that one step's untrusted output cannot inject other fields into
@@ -109,15 +46,16 @@ static bool save_state(struct operation *op, const json_t *arguments)
 	json_t *saved = json_array();
 	const char *node;
 
-	each_string (node, get_nodes(op)) {
+	each_string (node, postgres_get_nodes(op)) {
 		json_t *adopt = json_array_get(field_get_array(arguments, "adopt"), node_i);
-		const json_t *output = run_step(op, node, "save-state",
-						json_pack("{s:b}", "adopt", json_is_true(adopt)));
+		const json_t *output = postgres_run_step(
+			op, node, "save-state", json_pack("{s:b}", "adopt", json_is_true(adopt)));
 
 		(void)json_array_append_new(saved, copy_fields(json_object(), output, kept));
 	}
 	(void)json_object_set_new(op->notes, "saved", saved);
-	return !json_array_size(get_problems()) || fail(op, "CheckFailed", "nothing was changed");
+	return !postgres_count_problems() ||
+	       postgres_fail(op, "CheckFailed", "nothing was changed");
 }
 
 /* A standby that was promoted has a later timeline, and may have the only copy of some commits. */
@@ -126,14 +64,14 @@ static void check_primary_is_newest(struct operation *op)
 	json_int_t timeline = 0;
 	const char *node;
 
-	each_string (node, get_nodes(op)) {
-		const json_t *output = run_step(op, node, "get-timeline", NULL);
+	each_string (node, postgres_get_nodes(op)) {
+		const json_t *output = postgres_run_step(op, node, "get-timeline", NULL);
 
 		if (node_i == 0)
 			timeline = field_get_int(output, "timeline");
 		else if (field_get_bool(output, "usable") &&
 			 field_get_int(output, "timeline") > timeline)
-			add_problem(
+			postgres_add_problem(
 				"%s: this standby has been promoted and now has newer data than "
 				"the original primary",
 				node);
@@ -143,32 +81,34 @@ static void check_primary_is_newest(struct operation *op)
 static void restore_node(struct operation *op, const char *node, const json_t *saved)
 {
 	static const char *const steps[] = {"restore-files", "start-server", "drop-objects"};
-	size_t problems = json_array_size(get_problems());
+	size_t problems = postgres_count_problems();
 	size_t n = field_get_bool(saved, "running") ? sizeof steps / sizeof *steps : 1;
 
-	for (size_t i = 0; i < n && json_array_size(get_problems()) == problems; i++)
-		(void)run_step(op, node, steps[i],
-			       copy_fields(json_object(), saved,
-					   (const char *[]){"inode", "unit", "log", NULL}));
+	for (size_t i = 0; i < n && postgres_count_problems() == problems; i++)
+		(void)postgres_run_step(
+			op, node, steps[i],
+			copy_fields(json_object(), saved,
+				    (const char *[]){"inode", "unit", "log", NULL}));
 }
 
 /* The runner calls this only once the database has left the configuration. */
 static bool restore_state(struct operation *op, const json_t *)
 {
-	size_t problems = json_array_size(get_problems());
+	size_t problems = postgres_count_problems();
 	const char *node;
 
 	if (!field_get_bool(op->notes, "has_started") && !commit_has_applied(op))
 		return true;
 	check_primary_is_newest(op);
-	if (json_array_size(get_problems()) > problems)
-		return fail(op, "UndoFailed", "the servers remain stopped. " UNDO_GUIDE);
-	each_string (node, get_nodes(op))
+	if (postgres_count_problems() > problems)
+		return postgres_fail(op, "UndoFailed", "the servers remain stopped. " UNDO_GUIDE);
+	each_string (node, postgres_get_nodes(op))
 		restore_node(op, node, json_array_get(field_get_array(op->notes, "saved"), node_i));
-	if (json_array_size(get_problems()) > problems)
-		return fail(op, "UndoFailed",
-			    "the previous state is only partly restored. " UNDO_GUIDE);
-	return !fail(op, "Undone", "the database was not created. The previous state is restored");
+	if (postgres_count_problems() > problems)
+		return postgres_fail(op, "UndoFailed",
+				     "the previous state is only partly restored. " UNDO_GUIDE);
+	return !postgres_fail(op, "Undone",
+			      "the database was not created. The previous state is restored");
 }
 
 /* ---- waiting until the standbys are in sync ---- */
@@ -214,7 +154,7 @@ static void follow_replicas(struct operation *op, const json_t *database,
 
 		if (!field_get_bool(database, "created") && field_equals(replica, "node", chosen) &&
 		    field_equals(replica, "state", "stale"))
-			json_decref(cluster_try(op, get_host(op, chosen), "VolumePromote",
+			json_decref(cluster_try(op, postgres_get_host(op, chosen), "VolumePromote",
 						json_pack("{s:s, s:s, s:b}", "volume",
 							  field_get_string(op->notes, "database"),
 							  "node", chosen, "accept_data_loss", true),
@@ -244,7 +184,7 @@ static bool wait_for_database(struct operation *op, const json_t *)
 
 	(void)json_object_set_new(op->notes, "has_started", json_true());
 	operation_say(op, OPERATION_PROGRESS, "starting the primary and waiting for the standbys");
-	for (;; (void)poll(NULL, 0, POLL_MS)) {
+	for (;; (void)poll(NULL, 0, POSTGRES_POLL_MS)) {
 		json_auto_t *status = cluster_get_status(op), *failure = NULL;
 		json_t *database = field_find_by_name(status, "databases",
 						      field_get_string(op->notes, "database"));
@@ -262,12 +202,12 @@ static bool wait_for_database(struct operation *op, const json_t *)
 		}
 		follow_replicas(op, database, shown);
 		failure = find_failure(status, database, group);
-		failing_us += failure ? POLL_MS * (json_int_t)USEC_PER_MSEC : 0;
+		failing_us += failure ? POSTGRES_POLL_MS * (json_int_t)USEC_PER_MSEC : 0;
 		if (runner_is_interrupted(op))
 			return false;
 		if (failing_us < field_get_int(op->notes, "timeout_us"))
 			continue;
-		add_problem("%s", json_string_value(failure));
+		postgres_add_problem("%s", json_string_value(failure));
 		if (!can_undo(op, status))
 			return true;
 		operation_say(op, OPERATION_PROGRESS,
@@ -305,13 +245,13 @@ static bool finish_creation(struct operation *op, const json_t *arguments)
 	if (op->is_resumed && !json_object_get(op->result, "database"))
 		(void)wait_for_database(op, NULL);
 	if (!json_object_get(op->result, "database"))
-		return fail(
+		return postgres_fail(
 			op, "Incomplete",
 			"the database is not ready yet. Holdfast keeps trying; repeat this command "
 			"to watch the progress");
-	each_string (node, get_nodes(op))
-		(void)run_step(op, node, "finish-creation", json_deep_copy(arguments));
-	each_string (problem, get_problems())
+	each_string (node, postgres_get_nodes(op))
+		(void)postgres_run_step(op, node, "finish-creation", json_deep_copy(arguments));
+	each_string (problem, postgres_get_problems())
 		operation_say(op, OPERATION_NOTICE, "warning: %s", problem);
 	report_result(op, json_object_get(op->result, "database"));
 	return true;
@@ -390,19 +330,20 @@ static void check_all_nodes(struct creation *c)
 	(void)json_object_set_new(op->notes, "input", input);
 	each_string (node, c->nodes)
 		if (!is_node_online(op->status, node))
-			add_problem("%s: the node is not online", node);
-	c->primary = primary = run_step(op, strings_get(c->nodes, 0), "check-primary", NULL);
+			postgres_add_problem("%s: the node is not online", node);
+	c->primary = primary =
+		postgres_run_step(op, strings_get(c->nodes, 0), "check-primary", NULL);
 	if (!*field_get_string(primary, "data_directory") &&
-	    !fail(op, "NoData", "nothing was changed"))
+	    !postgres_fail(op, "NoData", "nothing was changed"))
 		operation_exit(op);
 	(void)copy_fields(input, primary,
 			  (const char *[]){"data_directory", "config_file", "port", NULL});
 	each_string (node, c->nodes)
-		(void)json_object_set(c->checked, node,
-				      node_i == 0
-					      ? primary
-					      : run_step(op, node, "check-standby",
-							 json_pack("{s:O}", "primary", primary)));
+		(void)json_object_set(
+			c->checked, node,
+			node_i == 0 ? primary
+				    : postgres_run_step(op, node, "check-standby",
+							json_pack("{s:O}", "primary", primary)));
 }
 
 static json_t *describe_resources(const struct creation *c)
@@ -460,8 +401,8 @@ static const char *draft_configuration(struct creation *c)
 	const struct config *config = text ? cluster_parse(c->op, text) : NULL;
 
 	if (!config) {
-		add_problem("the cluster configuration would be invalid: %s",
-			    operation_get_cause(c->op));
+		postgres_add_problem("the cluster configuration would be invalid: %s",
+				     operation_get_cause(c->op));
 		return NULL;
 	}
 	c->parking_obstacle = config_find_parking_obstacle(
@@ -536,9 +477,9 @@ static void plan_new_database(struct operation *op, struct plan *plan, const cha
 		check_address_syntax(op, "read-only-address", c.read_address);
 	check_all_nodes(&c);
 	text = draft_configuration(&c);
-	if (json_array_size(get_problems()) &&
-	    !fail(op, "CheckFailed",
-		  "nothing was changed. Correct these problems, and repeat this command"))
+	if (postgres_count_problems() &&
+	    !postgres_fail(op, "CheckFailed",
+			   "nothing was changed. Correct these problems, and repeat this command"))
 		operation_exit(op);
 	each_string (node, c.nodes) {
 		const json_t *checked = json_object_get(c.checked, node);
@@ -572,7 +513,7 @@ void plan_postgres_create(struct operation *op, struct plan *plan)
 	if (parse_object_name(name) < 0)
 		refuse_usage(op, "'%s' is not a valid group name", name);
 	op->notes = json_pack("{s:s, s:s, s:I}", "database", name, "primary", self, "timeout_us",
-			      field_get_int(op->input, "timeout_us"));
+			      (json_int_t)operation_get_timeout_us(op, FAILURE_TIMEOUT_US));
 	if (!database) {
 		plan_new_database(op, plan, name);
 		return;

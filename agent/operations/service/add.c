@@ -296,7 +296,7 @@ void plan_service_add(struct operation *op, struct plan *plan)
 		return;
 	}
 	inspect_cluster(s);
-	s->timeout_us = field_get_int(op->input, "timeout_us")
+	s->timeout_us = (json_int_t)operation_get_timeout_us(op, 0)
 				?: (json_int_t)START_TIMEOUT_US + 2 * s->request.start_limit_us;
 	service_check_declined_restart(s);
 	(void)plan_add_commit(

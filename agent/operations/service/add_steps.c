@@ -234,6 +234,14 @@ static bool restore_nodes(struct operation *op, const json_t *)
 	return true;
 }
 
+static bool restore_own_node(struct operation *op, const json_t *)
+{
+	struct service *s = service_of(op);
+
+	return service_restore_own_node(s) ||
+	       operation_fail(op, OPERATION_FAILED, "NotUndone", "%s", s->failure);
+}
+
 static bool configure_and_follow(struct service *s)
 {
 	json_int_t since = service_get_last_event(s);
@@ -308,7 +316,8 @@ enum { BEGIN, COPY, PREPARE, STOP, LAST_PASS, SWITCH, START, START_ON_STORAGE, F
 const struct step_type service_add_step_types[COUNT_ + 1] = {
 	[BEGIN] = {"service-begin", begin, .undo = report_undone},
 	[COPY] = {"service-copy", copy_while_running, .undo = delete_copies},
-	[PREPARE] = {"service-prepare-nodes", prepare_nodes, .undo = restore_nodes},
+	[PREPARE] = {"service-prepare-nodes", prepare_nodes, .undo = restore_nodes,
+		     .undo_on_return = restore_own_node},
 	[STOP] = {"service-stop", stop_service, .undo = start_stopped_service},
 	[LAST_PASS] = {"service-last-pass", copy_last_changes, .undo = abandon_copies},
 	[SWITCH] = {"service-switch-data", switch_to_storage, .is_final = true},

@@ -448,29 +448,29 @@ bool service_print_preparations(const struct service *s, json_t *out)
 	return *line;
 }
 
-/* The stop of an umbrella must not reach the workers that are kept. Returns the error, or NULL. */
-static const char *change_instance(const struct service *s, const struct instance *instance,
-				   const char *verb)
+/* The stop of an umbrella must not reach the workers that are kept. */
+static struct change_result change_instance(const struct service *s,
+					    const struct instance *instance, const char *verb)
 {
 	json_t *input = message_json(unit_change, .alone = instance->launcher);
-	const struct change_result result = message_decode(
+	struct change_result result = message_decode(
 		change_result, service_run_step(s, instance->node, instance->unit, verb, input));
 
 	if (!result.present)
-		return "the node has not answered";
-	return result.done ? NULL : result.error;
+		result.error = "the node has not answered";
+	return result;
 }
 
 /* Returns false with s->failure. */
 static bool prepare_instance(struct service *s, const struct instance *instance, const char *verb)
 {
-	const char *error;
+	struct change_result result;
 
 	if (service_is_interrupted(s))
 		return false;
-	error = change_instance(s, instance, verb);
-	return !error || service_fail(s, "cannot %s %s on %s: %s", verb, instance->unit,
-				      instance->node, error);
+	result = change_instance(s, instance, verb);
+	return result.done || service_fail(s, "cannot %s %s on %s: %s", verb, instance->unit,
+					   instance->node, result.error);
 }
 
 /* `systemctl disable` leaves the links that a generator or a package has installed. */
@@ -506,14 +506,34 @@ bool service_prepare_nodes(struct service *s)
 	return true;
 }
 
-static void restore_instance(const struct service *s, const struct instance *instance,
+static bool restore_instance(const struct service *s, const struct instance *instance,
 			     const char *verb)
 {
-	const char *error = change_instance(s, instance, verb);
+	const struct change_result result = change_instance(s, instance, verb);
 
-	if (error)
-		service_warn(s, "%s: cannot %s %s again: %s", instance->node, verb, instance->unit,
-			     error);
+	if (!result.done)
+		service_warn(s, "%s: cannot %s %s again: %s%s", instance->node, verb,
+			     instance->unit, result.error,
+			     result.present ? "" : ". It does so when it returns");
+	if (!result.present)
+		runner_postpone_undo(s->op, instance->node);
+	return result.done;
+}
+
+/* It is not started, because the administrator may run the service elsewhere by now. */
+bool service_restore_own_node(struct service *s)
+{
+	bool ok = true;
+
+	each_item (instance, s->instances) {
+		/* The command may have been repeated meanwhile. */
+		if (!field_equals(s->op->status, "self", instance->node) ||
+		    draft_find_unit(s->op->config, s->unit))
+			continue;
+		ok &= !instance->claim || restore_instance(s, instance, "release");
+		ok &= !instance->disable || restore_instance(s, instance, "enable");
+	}
+	return ok || service_fail(s, "cannot enable %s again", s->unit);
 }
 
 void service_restore_nodes(const struct service *s)
@@ -522,9 +542,9 @@ void service_restore_nodes(const struct service *s)
 
 	each_item (instance, s->instances) {
 		if (instance->claim)
-			restore_instance(s, instance, "release");
+			(void)restore_instance(s, instance, "release");
 		if (instance->disable)
-			restore_instance(s, instance, "enable");
+			(void)restore_instance(s, instance, "enable");
 		if (!instance->running)
 			continue;
 		/* The removal has unmounted the group's disks, and the service needs them. */
@@ -533,6 +553,6 @@ void service_restore_nodes(const struct service *s)
 				s, "%s has stopped on %s. Start it again when its disk is mounted.",
 				instance->unit, instance->node);
 		else
-			restore_instance(s, instance, "start");
+			(void)restore_instance(s, instance, "start");
 	}
 }

@@ -141,6 +141,8 @@ bool service_print_preparations(const struct service *s, json_t *out);
 bool service_prepare_nodes(struct service *s);
 /* Enables and starts what was enabled and ran before. The cluster must not manage the units. */
 void service_restore_nodes(const struct service *s);
+/* For a node that service_restore_nodes() has not reached. Returns false with s->failure. */
+bool service_restore_own_node(struct service *s);
 bool service_group_has_leak(const struct service *s, const json_t *status);
 
 /* ---- revert.c ---- */

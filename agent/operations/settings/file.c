@@ -76,9 +76,24 @@ static bool has_same_nodes(const struct config *a, const struct config *b)
 	return a->n_nodes == b->n_nodes;
 }
 
+static const char *find_previous_version(struct operation *op)
+{
+	const json_t *log = cluster_call(op, NULL, "GetConfigLog", json_pack("{s:i}", "limit", 1),
+					 OPERATION_CALL_US);
+	json_int_t active =
+		field_get_int(json_array_get(field_get_array(log, "versions"), 0), "version");
+
+	if (!log)
+		operation_exit(op);
+	if (active == 0)
+		operation_refuse(op, OPERATION_FAILED, "NoSuchVersion",
+				 "the configuration has no earlier version");
+	return json_string_value(operation_require(json_sprintf("%lld", active - 1)));
+}
+
 void plan_config_revert(struct operation *op, struct plan *plan)
 {
-	const char *version = operation_get_argument(op, 0);
+	const char *version = operation_get_argument(op, 0) ?: find_previous_version(op);
 	const char *old = cluster_find_version(op, op->status, version);
 	_cleanup_free_ char *own_part = NULL;
 	struct change change = {.op = op};

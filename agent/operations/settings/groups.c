@@ -276,4 +276,4 @@ static bool report_groups(struct operation *op, const json_t *)
 }
 
 const struct step_type step_report_groups = {
-	.name = "report-groups", .run = report_groups, .only_reports = true};
+	.name = "report-groups", .run = report_groups, .skips_journal = true};

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
- * `node remove` stops the node, and then applies a configuration without it
- * (docs/design/protocol.md, J8).
+ * Changes of the node list. `node remove` stops the node, and then applies a configuration without
+ * it (docs/design/protocol.md, J8).
  */
 #include "agent/operations/settings/settings.h"
 
@@ -318,4 +318,48 @@ void plan_node_remove(struct operation *op, struct plan *plan)
 	plan_add_step(plan, &step_remove_node, json_incref(arguments));
 	plan->question = json_string_value(operation_require(json_sprintf("Remove node %s", name)));
 	(void)json_object_set_new(op->result, "removed", json_string(name));
+}
+
+/* ---- node add and node replace ---- */
+
+/*
+ * The client has met the new machine, and sends the "text" with its entry. It hands the key over
+ * while the question is open, when all nodes have accepted that text and are reserved for it.
+ */
+static void plan_admission(struct operation *op, struct plan *plan, bool replaces_node)
+{
+	const json_t *reasons;
+
+	if (strtoull(field_get_string(op->input, "base_hash"), NULL, 16) != op->config->hash ||
+	    !plan_add_commit(op, plan,
+			     (struct commit){.text = field_get_string(op->input, "text"),
+					     .replaces_node = replaces_node,
+					     .is_quiet = true}))
+		operation_refuse(op, OPERATION_FAILED, "Conflict",
+				 "nothing was changed, because another command has changed the "
+				 "configuration meanwhile. Repeat this command");
+	/* The list names the changes first, and then the obstacle. */
+	reasons = field_get_array(plan->obstacle, "reasons");
+	if (plan->obstacle)
+		operation_refuse(
+			op, OPERATION_FAILED, "MustStop",
+			"nothing was changed, because the running cluster cannot accept %s: %s",
+			operation_get_argument(op, 0),
+			json_string_value(json_array_get(reasons, json_array_size(reasons) - 1))
+				?: "");
+	if (plan->stops_groups)
+		operation_refuse(op, OPERATION_FAILED, "GroupsRunning",
+				 "nothing was changed, because groups would have to stop for %s",
+				 operation_get_argument(op, 0));
+	plan->question = "Admit the machine";
+}
+
+void plan_node_add(struct operation *op, struct plan *plan)
+{
+	plan_admission(op, plan, false);
+}
+
+void plan_node_replace(struct operation *op, struct plan *plan)
+{
+	plan_admission(op, plan, true);
 }

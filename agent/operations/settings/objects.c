@@ -124,15 +124,17 @@ void plan_object_set(struct operation *op, struct plan *plan)
 
 void plan_keys(struct operation *op, struct plan *)
 {
-	const char *object;
+	const char *type = operation_get_argument(op, 2), *object;
 
 	op->name = operation_get_argument(op, 0);
 	object = name_object(op, operation_get_argument(op, 1));
-	(void)json_object_set_new(op->result, "keys",
-				  strstr(op->name, " add") ? config_settings_describe_new(
-								     op->config, object,
-								     operation_get_argument(op, 2))
-							   : describe_keys(op, object));
+	op->result = json_pack("{s:o?}", "keys",
+			       strcmp(op->name + strcspn(op->name, " "), " add") == 0
+				       ? config_settings_describe_new(op->config, object, type)
+				       : describe_keys(op, object));
+	if (type && has_word(op, "fence "))
+		(void)json_object_set_new(op->result, "has_no_password",
+					  json_boolean(!password_is_accepted(type)));
 }
 
 /* A link has no name, and a resource has its service or group before it. */

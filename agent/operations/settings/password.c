@@ -5,6 +5,8 @@
  */
 #include "agent/operations/settings/settings.h"
 
+#include "fence/run/level.h"
+
 #include <inttypes.h>
 #include <string.h>
 #include <sys/random.h>
@@ -48,6 +50,17 @@ static bool delete_password(struct operation *op, const json_t *arguments)
 
 const struct step_type step_store_password = {
 	.name = "store-password", .run = store_password, .undo = delete_password};
+
+bool password_is_accepted(const char *agent)
+{
+	_cleanup_free_ struct fence_metadata *metadata =
+		operation_require(calloc(1, sizeof *metadata));
+	char path[PATH_MAX], errmsg[FENCE_METADATA_ERRMSG_SIZE];
+
+	return fence_unit_find_agent(agent, path, errmsg, sizeof errmsg) < 0 ||
+	       fence_metadata_read(path, metadata, errmsg) < 0 ||
+	       fence_metadata_find_param(metadata, "password");
+}
 
 const char *password_plan(struct operation *op, struct plan *plan, const char *device)
 {

@@ -9,14 +9,14 @@
 /* ---- objects.c, file.c ---- */
 
 planner_fn plan_object_add, plan_object_set, plan_object_remove;
-/* Changes nothing. The arguments are a command, its object and the type of a new one. */
+/* Changes nothing. The arguments are a command, its object, and a new one's type or agent. */
 planner_fn plan_keys;
 planner_fn plan_address_add, plan_address_remove, plan_notify;
 planner_fn plan_config_apply, plan_config_revert;
 
 /* ---- node.c, storage.c ---- */
 
-planner_fn plan_node_remove, plan_storage;
+planner_fn plan_node_add, plan_node_replace, plan_node_remove, plan_storage;
 extern const struct step_type step_forget_volumes, step_stop_node, step_remove_node;
 
 /* ---- change.c ---- */
@@ -54,6 +54,8 @@ extern const struct step_type step_keep_serving, step_verify_groups, step_move_g
 	step_report_groups, step_store_password;
 /* Returns op->notes["groups"], from which these steps know where each group is expected. */
 json_t *groups_describe_expectation(const struct change *change);
+/* Returns false if the metadata of the fence agent on this node list no password. */
+bool password_is_accepted(const char *agent);
 /* Adds the step that stores the client's password on all nodes, and returns the file's path. */
 const char *password_plan(struct operation *op, struct plan *plan, const char *device);
 
