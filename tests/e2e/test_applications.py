@@ -81,7 +81,7 @@ class Service:
         for nodes, lines in re.findall(r'(?m)^\S+ on (n\d(?: and n\d)?):\n((?:  .*\n)+)', refusal):
             for node in nodes.split(' and '):
                 self.c.run(node, '\n'.join(re.findall(r'(?m)^    (.*)', lines)))
-        is_lossy = '--accept-data-loss' in self.c.run('n1', dry_run)
+        is_lossy = 'could lose data' in self.c.run('n1', dry_run)
         assert is_lossy == ('--disk' in options and 'unsynced' in PROFILES.get(self.name, {}))
         return ' --accept-data-loss' * is_lossy
 
@@ -106,7 +106,9 @@ class Service:
     def follow(self, commands, options=''):
         """Runs commands that move directories. `options` are for a group without storage."""
         for command in commands:
-            print(self.c.run(self.owner, f'{command} --yes --accept-data-loss {options}'))
+            plan = self.c.run(self.owner, f'{command} {options} --dry-run || true')
+            options += ' --accept-data-loss' * ('could lose data' in plan)
+            print(self.c.run(self.owner, f'{command} --yes {options}'))
             options = ''
         self.settle()
 
@@ -166,7 +168,7 @@ class Service:
     def signal(self, name):
         """Sends a signal to the server, and returns the seconds until Holdfast reports it."""
         config = self.c.path(self.owner, CONFIG).read_text()
-        unit = re.search(f'name = "{self.group}-service"; unit = "(.*?)"', config)[1]
+        unit = re.search(f'name = "{self.group}-service";[^}}]*? unit = "(.*?)"', config)[1]
         before, began = self.count_alarms(), time.monotonic()
         command = self.app.signal or f'systemctl kill --signal $S {unit}'
         self.c.run(self.owner, f'S={name}\n{command}')
