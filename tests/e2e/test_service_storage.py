@@ -216,8 +216,8 @@ def test_move_is_undone_if_the_service_fails_on_the_storage(c):
     c.on_hosts('! grep -r ConditionPathIsMountPoint /etc/systemd/system')
 
     c.run('n1', f'{add} /opt')
-    c.run('n2', f'test -e {TOP}/.holdfast/*out.*/hostname')
     move(c, 'n1')
+    c.run('n1', f'test -e {TOP}/.holdfast/*out.before-holdfast/hostname')
     c.expect_answer(ADDRESS, 'n2')
 
 
