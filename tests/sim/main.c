@@ -42,6 +42,7 @@ static const char usage[] =
 	"  --keyless        a witness without the cluster key; combines with most others\n"
 	"  --hostile-witness  like --keyless, and an attacker controls the witness\n"
 	"  --reach          the links of clients come and go, and some stay away\n"
+	"  --unfiltered     some kernels keep an address after the lease has ended\n"
 	"  --system-disk    nodes report the failures of their state directories (G100)\n"
 	"  --offload        offload the heartbeats of idle daemons; combines with other options\n"
 	"  --regroup        votes, nodes and takeover change all the time\n"
@@ -138,6 +139,7 @@ enum {
 	OPTION_HOSTILE_WITNESS,
 	OPTION_CLONES,
 	OPTION_REACH,
+	OPTION_UNFILTERED,
 	OPTION_SYSTEM_DISK,
 	OPTION_OFFLOAD,
 	OPTION_MEMBER_CHANGE,
@@ -185,6 +187,7 @@ static const struct option long_options[] = {
 	{"hostile-witness", no_argument, NULL, OPTION_HOSTILE_WITNESS},
 	{"clones", no_argument, NULL, OPTION_CLONES},
 	{"reach", no_argument, NULL, OPTION_REACH},
+	{"unfiltered", no_argument, NULL, OPTION_UNFILTERED},
 	{"system-disk", no_argument, NULL, OPTION_SYSTEM_DISK},
 	{"offload", no_argument, NULL, OPTION_OFFLOAD},
 	{"regroup", no_argument, NULL, OPTION_MEMBER_CHANGE},
@@ -222,6 +225,7 @@ static bool *flag_for_option(struct options *o, int option)
 	       : option == OPTION_FAR_WITNESS	? &o->schedule.far_witness
 	       : option == OPTION_KEYLESS	? &o->schedule.keyless
 	       : option == OPTION_REACH		? &o->schedule.client_links
+	       : option == OPTION_UNFILTERED	? &o->schedule.unfiltered
 	       : option == OPTION_SYSTEM_DISK	? &o->schedule.system_disks
 	       : option == OPTION_OFFLOAD	? &o->schedule.offload
 	       : option == OPTION_DEPARTURES	? &o->schedule.departures

@@ -263,6 +263,7 @@ static void power_on_machine(struct world *w, struct node *n)
 	n->base_local = rng_range(&n->rng, 1000, 20 * USEC_PER_SEC); /* time since boot */
 	n->rate = node_clock_rate(w, n);
 	n->lease_until = HA_TIME_ZERO;
+	n->addresses_until_local = 0;
 	n->lease_end_local = n->woke_local = n->stalled_local = n->resource_fault_local = 0;
 	n->just_woke = n->watchdog_armed = n->unpowered = false;
 	sim_bpf_on_power_on(w, n);
@@ -282,6 +283,7 @@ void node_boot(struct world *w, struct node *n)
 		power_on_machine(w, n);
 	if (sim_try_hot_restart(w, n)) {
 		client_link_report_state(w, n);
+		sim_unfiltered_report(w, n);
 		sim_system_disk_report(w, n);
 		sim_volume_on_daemon_start(w, n);
 		return;
@@ -330,6 +332,7 @@ void node_boot(struct world *w, struct node *n)
 		ops_abandon_pending_config(w, n);
 	if (w->s->started_at_boot || w->s->by_hand)
 		sim_resource_probe_unmanaged(w, n, orphans, !powered && w->s->started_at_boot);
+	sim_unfiltered_report(w, n);
 	client_link_report_shared_links(w, n);
 	if (n->client_link_faults)
 		client_link_report_state(w, n);

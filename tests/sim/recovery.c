@@ -410,6 +410,8 @@ static uint64_t compute_recovery_bound(const struct world *w, bool fencing)
 	    schedule_has_fault(s, FAULT_STOP_SLOW))
 		bound += c->resources[0].start_timeout_us + c->resources[0].stop_timeout_us;
 	bound += recovery_owner_wait_us(w->s);
+	if (s->unfiltered)
+		bound += s->max_lease_us + sim_unfiltered_address_life_us(s->max_lease_us);
 	if (s->failing) /* a failed stop is repeated every 30 s (G15) */
 		bound += 30 * USEC_PER_SEC;
 	if (fencing)

@@ -324,6 +324,7 @@ void sim_resource_start_op(struct world *w, struct node *n, const struct core_ac
 					       n->config.resources[index].name);
 		w->stats.starts++;
 		r->excused = late;
+		sim_unfiltered_renew(w, n);
 		if (n->config.resources[index].reserved)
 			sim_reservation_take(w, n, index);
 		sim_resource_set_running(w, n, index, true);
@@ -475,7 +476,8 @@ bool sim_resource_is_serving(const struct world *w, const struct node *n, unsign
 		return (!n->config.resources[resource].address && !w->s->isolated) ||
 		       node_has_valid_lease(w, n);
 	if (n->config.resources[resource].address)
-		return !is_in_post_pause_exemption(w, n) && node_has_valid_lease(w, n);
+		return !is_in_post_pause_exemption(w, n) &&
+		       (node_has_valid_lease(w, n) || sim_unfiltered_answers(w, n));
 	/* An isolated process may keep running, but cannot communicate without a lease (K18). */
 	if (w->s->isolated)
 		return !is_in_post_pause_exemption(w, n) && node_has_valid_lease(w, n);

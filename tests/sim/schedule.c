@@ -499,6 +499,7 @@ static void gen_base_schedule(const struct schedule_options *options, struct sch
 	if (options->failing)
 		schedule_add_broken_resources(ret);
 	ret->margins = options->margins;
+	ret->unfiltered = options->unfiltered;
 	if (options->member_changes)
 		schedule_add_member_changes(ret);
 	ret->config.stall_timeout_us = ret->config.timeout_us;

@@ -228,6 +228,7 @@ struct schedule {
 	bool unattended;
 	uint8_t shared_links; /* the heartbeat links that are on the clients' network (A28) */
 	bool client_links;    /* client links fail (tests/sim/client_links.c) */
+	bool unfiltered;      /* no BPF datapath means no lease filter (tests/sim/unfiltered.c) */
 	bool system_disks;    /* nodes report their disk faults (tests/sim/system_disk.c) */
 	bool member_changes;  /* nodes and votes change (tests/sim/member_change.c) */
 	bool has_spare;	      /* the last node is added later */
@@ -308,6 +309,7 @@ struct schedule_options {
 	bool hostile_witness; /* with `keyless`: tests/sim/hostile_witness.c */
 	bool clones;	      /* services are promotable clones: tests/sim/clone.c */
 	bool client_links;    /* client links fail and recover: tests/sim/client_links.c */
+	bool unfiltered;      /* some kernels have no lease filter: tests/sim/unfiltered.c */
 	bool system_disks;    /* system disks fail and recover: tests/sim/system_disk.c */
 	bool offload;	      /* heartbeat offload: tests/sim/stall_gen.c */
 	bool member_changes;  /* votes and nodes change: tests/sim/member_change.c */

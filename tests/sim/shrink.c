@@ -176,6 +176,7 @@ char *shrink_format_options(const struct schedule_options *options, char *buf, s
 		{"departures", options->departures},
 		{"manual", options->manual_mode},
 		{"reach", options->client_links},
+		{"unfiltered", options->unfiltered},
 		{"system-disk", options->system_disks},
 		{"offload", options->offload},
 		{"clones", options->clones},

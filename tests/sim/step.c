@@ -69,6 +69,7 @@ static void send_heartbeat_and_probes(struct world *w, struct node *n,
 	if (++n->sends_in_interval > 64U + 8U * n->config.n_nodes + 4U * n->config.n_resources)
 		world_report_violation(w, "bound", "n%u: %u sendings within one interval", n->id,
 				       n->sends_in_interval);
+	sim_unfiltered_renew(w, n);
 	sim_net_send_heartbeat(w, n, action);
 	sim_send_probe(w, n);
 }

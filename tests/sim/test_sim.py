@@ -61,6 +61,7 @@ CAMPAIGNS = {
     'hostile-witness': Campaign('--hostile-witness', 'WITNESS_RUNS', 1000, 10, 500),
     'clones': Campaign('--clones', 'CLONE_RUNS', 1000, 40, 1000),
     'reach': Campaign('--reach', 'REACH_RUNS', 1000, 20, 1000),
+    'unfiltered': Campaign('--unfiltered', 'REACH_RUNS', 1000, 20, 1000),
     'system-disk': Campaign('--system-disk', 'REACH_RUNS', 1000, 10, 500),
     'system-volumes': Campaign('--system-disk --volumes --isolated', 'REACH_RUNS', 1000, 5, 500),
     'regroup': Campaign('--regroup', 'REGROUP_RUNS', 2000, 25, 1000),

@@ -197,7 +197,8 @@ struct node {
 	bool resuming_step;
 	/* lease filter of a node without the BPF datapath */
 	ha_time lease_until;
-	uint64_t lease_end_local; /* when the lease ends or ended */
+	uint64_t addresses_until_local; /* when the kernel removes unfiltered addresses */
+	uint64_t lease_end_local;	/* when the lease ends or ended */
 	bool watchdog_armed;
 	/*
 	 * The local time at which the last pause ended. Rule L6 briefly exempts a node after a
@@ -588,6 +589,13 @@ void ops_check_heartbeat_lease(struct world *w, const struct node *n,
 /* ---- tests/sim/system_disk.c ---- */
 #define SIM_HANDOVER_US (10 * USEC_PER_SEC) /* how long a node waits for a failed stop (G100a) */
 void sim_system_disk_report(struct world *w, struct node *n);
+
+/* ---- tests/sim/unfiltered.c ---- */
+/* Returns how long such an address can outlive its last renewal. */
+uint64_t sim_unfiltered_address_life_us(uint64_t lease_us);
+void sim_unfiltered_report(struct world *w, struct node *n); /* call for each new daemon */
+void sim_unfiltered_renew(const struct world *w, struct node *n);
+bool sim_unfiltered_answers(const struct world *w, const struct node *n);
 
 /* ---- tests/sim/client_links.c ---- */
 void client_link_report_state(struct world *w, struct node *n);
