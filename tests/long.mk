@@ -120,7 +120,7 @@ soak/admin: $(PROGRAMS) $(B)/test/fence_pdu ## a random administrator on contain
 	$(Q)BUILD=$(B) tests/soak/admin --steps $(call size,STEPS,1000,180) $(if $(short),--length 20 --shorten 0) $(SEED:%=--seed %) $(TREE:%=--tree %) $(COMMIT:%=--commit %)
 soak/isolation: $(PROGRAMS) $(B)/test/fence_pdu ## faults against isolated services, watched by clients and a database (root) [FAULTS=200] [SEED=0] [RIG=unprotected]
 	$(needs) check tools
-	$(Q)steps=$$(($(call size,FAULTS,200,40) + 1)); BUILD=$(B) tests/soak/admin --rig $(or $(RIG),keyless) --kinds=service,exec,ocf \
+	$(Q)steps=$$(($(call size,FAULTS,200,40) + 1)); BUILD=$(B) tests/soak/admin --rig $(or $(RIG),parking) --kinds=service,exec,ocf \
 		--only disrupt --only lose-network --only pause-node \
 		--steps $$steps --length $$steps --shorten 0 $(SEED:%=--seed %) --logs $(B)/soak-isolation
 soak/volume: deb ## a database on a replicated volume, in virtual machines with random faults [CLUSTER=readme] [FAULTS=50] [SEED=N] [SKIP=N]

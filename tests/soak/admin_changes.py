@@ -57,14 +57,15 @@ def failing(s, node, fault):
 
 def find_disagreement(s, nodes):
     """Returns why the nodes are not one cluster with one configuration, or None."""
-    statuses = [s.rig.status(node) for node in nodes]
+    daemons = [node for node in nodes if node in s.rig.daemons]
+    statuses = [s.rig.status(node) for node in daemons]
     if not all(status and status['view'] for status in statuses):
         return 'a node has no view'
     if len({status['config_hash'] for status in statuses}) > 1:
         return 'the nodes use different configurations'
     if any(len(status['view']['members']) < len(nodes) for status in statuses):
         return 'a node is no member'
-    if len({s.read_file(node, CONFIG) for node in nodes}) > 1:
+    if len({s.read_file(node, CONFIG) for node in daemons}) > 1:
         return 'the nodes have different files'
     return None
 

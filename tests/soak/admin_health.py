@@ -58,7 +58,7 @@ BREAKAGES = {
 
 
 def count_healthy_nodes(s):
-    statuses = filter(None, map(s.rig.status, s.rig.names))
+    statuses = filter(None, map(s.rig.status, s.rig.daemons))
     return sum(status['verdict']['level'] == 'healthy' for status in statuses)
 
 
@@ -74,7 +74,7 @@ def check_single_failures(s, p, standby):
         p.node = standby
         kill_daemon(s, p)
         s.settle()
-        wait_for_verdicts(s, len(s.rig.names))
+        wait_for_verdicts(s, len(s.rig.daemons))
         p.node = owner
         cut_power(s, p)
         s.settle()
@@ -118,7 +118,7 @@ def break_standby(s, p):
         s.shell(standby, breakage.undo)
     if s.notes.outage:
         repair(s, p)
-    wait_for_verdicts(s, len(s.rig.names))
+    wait_for_verdicts(s, len(s.rig.daemons))
     s.settle(lambda seen, statuses: check_healthy(statuses))
 
 
@@ -129,10 +129,10 @@ def stay_idle(s, p):
     earlier = s.alerts.sent()
     with s.undisturbed(s.notes.groups):
         while time.monotonic() < deadline:
-            statuses = {node: status for node in s.rig.names if (status := s.rig.status(node))}
+            statuses = {node: status for node in s.rig.daemons if (status := s.rig.status(node))}
             check_healthy(statuses)
             if sent := s.alerts.sent()[len(earlier) :]:
                 raise Violation('alert', f'an undisturbed cluster has reported {sent}')
             s.counts['healthy verdicts of an idle cluster'] += len(statuses)
-            s.counts['status queries that took over 0.5 s'] += len(s.rig.names) - len(statuses)
+            s.counts['status queries that took over 0.5 s'] += len(s.rig.daemons) - len(statuses)
             s.pause(0.5)

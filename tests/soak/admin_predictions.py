@@ -149,7 +149,8 @@ class Predictions:
         seen = s.observe()
         outcomes = answers.leave if by == 'reboot' else answers.down
         predicted = {g: outcomes.get(g) for g in s.notes.groups if s.notes.serving_node(g, seen)}
-        for group in find_doubtful_groups(self.query(node, 'status', 'groups'), predicted):
+        status = self.query(node if node in self.rig.daemons else s.console(), 'status', 'groups')
+        for group in find_doubtful_groups(status, predicted):
             s.counts['predictions for a node with a warning, which are not verified'] += 1
             del predicted[group]
         s.note(f'tests by {by}: {answers}')
@@ -242,8 +243,8 @@ def manual_failover(s, *_):
 
 
 def has_all_members(s):
-    views = [(s.rig.status(node) or {}).get('view') for node in s.rig.names]
-    return all(view and len(view['members']) == len(views) for view in views)
+    views = [(s.rig.status(node) or {}).get('view') for node in s.rig.daemons]
+    return all(view and len(view['members']) == len(s.rig.names) for view in views)
 
 
 OBSTACLES = {
@@ -283,6 +284,6 @@ def obstruct_failover(s, p):
     if p.what in ('failed-start', 'masked-unit', 'unit-account', 'manual'):
         for group in s.notes.groups:  # This also clears the warning of a failed start (G16b).
             s.holdfast(f'group start {group} {WAIT}')
-    wait_for_verdicts(s, len(s.rig.names))
+    wait_for_verdicts(s, len(s.rig.daemons))
     s.settle(lambda seen, statuses: check_healthy(statuses))
     s.counts[f'obstacles to a failover: {p.what}'] += 1

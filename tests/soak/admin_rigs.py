@@ -165,6 +165,9 @@ class Rig(RebootingMachines):
 
     def __init__(self, kinds, source_tree):
         super().__init__(nodes=self.size)
+        if not self.has_optional_witness:
+            witnesses = [node for node in self.names if node not in self.hosts]
+            self.witness_keys = {node: os.urandom(32).hex() for node in witnesses}
         self.source_tree = source_tree  # None selects the build of this tree
         self.resources = select_resources(kinds)
         self.boot_delay = 0.1
@@ -392,7 +395,7 @@ class Pair(Rig):
 
 
 class Trio(Pair):
-    title = 'the same with a witness, which can be removed and added'
+    title = 'the same with a witness that has the cluster key, and can be removed and added'
     size, has_optional_witness, is_arbiter_pair = 3, True, False
 
 
@@ -472,14 +475,6 @@ class Parking(Isolated):
     group_keys = f' park_timeout = "{PARK_TIMEOUT}s"; failover_delay = "{FAILOVER_DELAY}s";'
 
 
-class Keyless(Parking):
-    title = 'the same with holdfast-witness; only for the actions of `make soak T=isolation`'
-
-    def __init__(self, kinds, source_tree):
-        super().__init__(kinds, source_tree)
-        self.witness_keys = {'n3': os.urandom(32).hex()}
-
-
 class Manual(Isolated):
     title = 'two nodes in manual mode, with isolated services'
     size, is_manual = 2, True
@@ -497,6 +492,5 @@ RIGS = {
     'isolated': Isolated,
     'unprotected': Unprotected,
     'parking': Parking,
-    'keyless': Keyless,
     'manual': Manual,
 }

@@ -175,8 +175,10 @@ def is_complete(s, _):
 
 
 def reaches_all_nodes(s, p):
-    """A node whose daemon runs with an edited file may be no member, and then gets no commands."""
-    return getattr(p, 'by', None) == 'systemctl' or not s.notes.diverged
+    """A node whose daemon runs with an edited file may be no member, and then gets no commands.
+    holdfast-witness never gets any."""
+    takes_commands = p.node in s.rig.daemons and not s.notes.diverged
+    return getattr(p, 'by', None) == 'systemctl' or takes_commands
 
 
 def has_fencing(s, _):
@@ -431,10 +433,10 @@ def rotate_key(s, _):
     with s.undisturbed(groups_at_rest(s)):
         s.holdfast(f'keygen --rotate {KEY}', 'n1')
         key = s.rig.path('n1', KEY).read_bytes()
-        for node in s.rig.names:
+        for node in s.rig.daemons:
             s.rig.path(node, KEY).write_bytes(key)
         for script in 'true', f"sed -i '$d' {KEY}":
-            for node in s.rig.names:
+            for node in s.rig.daemons:
                 s.shell(node, f'{script}; systemctl reload holdfast')
             s.settle()
 
@@ -484,14 +486,16 @@ def remove_service(s, _):
 @action('node', 6, on=any_node)
 def restart_holdfast(s, p):
     with s.undisturbed([g for g in s.notes.groups if s.notes.maintenance(g) == CERTAIN]):
-        s.shell(p.node, 'systemctl restart holdfast')
+        s.shell(p.node, f'systemctl restart {s.rig.unit(p.node)}')
 
 
 @action('node', 3, on=any_node)
 def upgrade(s, p):
-    """Does what the package's postinst script does: a hot restart."""
+    """Does what the package's postinst script does: a hot restart, or a restart of the witness."""
+    is_daemon = p.node in s.rig.daemons
+    restart = 'holdfastd --hand-over' if is_daemon else 'systemctl restart holdfast-witness'
     with s.undisturbed([] if s.edit else groups_at_rest(s)):
-        s.shell(p.node, 'systemctl daemon-reload; holdfastd --hand-over')
+        s.shell(p.node, f'systemctl daemon-reload; {restart}')
 
 
 @action('command', 3, is_complete, on=HOST, what=('dbus', 'dbus', 'systemd-journald', 'systemd'))
@@ -576,7 +580,7 @@ def restart_cluster(s, p):
         s.holdfast(f'cluster start {WAIT}')
     else:
         command = f'cluster {p.by} --yes --no-wait'
-        run_until_rebooted(s, s.rig.names, lambda: s.holdfast(command), p.by == 'shutdown')
+        run_until_rebooted(s, s.rig.daemons, lambda: s.holdfast(command), p.by == 'shutdown')
 
 
 def allows_replacement(s, _):
@@ -591,7 +595,7 @@ def replace_node(s, p):
     s.rig.die(p.node)
     s.rig.erase_holdfast(p.node)
     s.rig.boot(p.node)
-    s.join(p.node, f'holdfast node replace {p.node}')
+    s.join(p.node, f'holdfast node replace {p.node}', '--witness' * (p.node not in s.rig.daemons))
     s.notes.outage = None
 
 

@@ -56,6 +56,7 @@ def has_quorum(s, node):
 
 def expect_no_quorum(s, nodes):
     """Waits until the nodes say so, and checks that they then start nothing."""
+    nodes = [node for node in nodes if node in s.rig.daemons]
 
     def lack_voters():
         verdicts = [(s.rig.status(node) or {}).get('verdict', {}) for node in nodes]
