@@ -90,15 +90,14 @@ static const struct cli_option stop_options[] = {
 static const struct cli_option move_options[] = {
 	WAIT_OPTIONS,
 	{"force", 0, NULL,
-	 "move a promotable clone even if Holdfast cannot verify that its standby is in sync"},
+	 "move even if the standby is not ready, or cannot be verified to be in sync"},
 	{0},
 };
 
 static const struct cli_option leave_options[] = {
 	WAIT_OPTIONS,
 	{"force", 0, NULL,
-	 "proceed even if groups will stop, or if Holdfast cannot verify that a standby is in "
-	 "sync"},
+	 "proceed even if groups will stop, or a standby is not ready or not verified"},
 	YES_OPTION,
 	{0},
 };

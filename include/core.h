@@ -83,6 +83,7 @@ enum core_event_type {
 	CORE_EVENT_CLIENT_LINKS,
 	/* Running resources keep this node from applying the agreed configuration (C2b). */
 	CORE_EVENT_CONFIG_BLOCKED,
+	CORE_EVENT_HOLD, /* A node has become ready for a group, or ceased to be so (G82). */
 	CORE_EVENT_TYPE_COUNT_
 };
 
@@ -208,6 +209,22 @@ struct replica_directive {
 	uint8_t stamp_action;  /* enum stamp_action */
 	/* the stamp that the cluster remembers of this replica; 0 with STAMP_ADVANCE */
 	uint64_t required_stamp;
+};
+
+/* Why a planned action must not bring a group to a node, in ascending order of weight (G82). */
+enum hold_kind {
+	HOLD_NONE,
+	HOLD_COPYING,	  /* Changes of the owner are on their way. This ends by itself. */
+	HOLD_DATA_LEFT,	  /* The owner has data outside the group's storage. */
+	HOLD_DIFFERS,	  /* The node would serve other content. */
+	HOLD_START_FAILS, /* The rehearsal of the start fails there. */
+	HOLD_COUNT_
+};
+
+struct hold {
+	uint16_t group;
+	uint8_t node;
+	uint8_t kind; /* enum hold_kind */
 };
 
 struct core_event {
@@ -336,6 +353,7 @@ struct core_event {
 			uint16_t group;
 			uint8_t links; /* bit k: link k */
 		} client_links;
+		struct hold hold;
 		struct {
 			uint16_t group;
 			uint8_t access;	    /* enum storage_access */
@@ -1025,8 +1043,14 @@ struct core_group_info {
 	uint8_t local_unmet_prereq;	 /* enum unmet_prereq, as of the last CORE_EVENT_PREREQ */
 	bool unfiltered;		 /* as of the last CORE_EVENT_PREREQ */
 	uint8_t client_links;		 /* as of the last CORE_EVENT_CLIENT_LINKS */
+	uint8_t holds[NODES_MAX];	 /* enum hold_kind, as of the last CORE_EVENT_HOLD */
 	uint8_t storage_access; /* enum storage_access, as of the last CORE_EVENT_STORAGE */
 };
+/*
+ * Returns the weightiest reason to hold up a request of that enum request_kind (G82). `group` and
+ * `target` are those of the request, and must be valid for it.
+ */
+struct hold core_find_hold(const struct core *core, uint8_t kind, uint16_t group, uint8_t target);
 const char *unmet_prereq_to_string(enum unmet_prereq obstacle);
 /* Returns a static text that fits between "group web " and " on n2". */
 const char *unmet_prereq_description(enum unmet_prereq obstacle);

@@ -225,6 +225,8 @@ enum event_id {
 	/* A resource agent reports "running" after a successful stop. */
 	EVENT_MONITOR_UNRELIABLE = 449,
 	/* TCP connections of floating IPs (docs/design/tcp.md) */
+	EVENT_REHEARSAL_FAILED = 468, /* A start on a standby would fail (G16c). */
+	EVENT_REHEARSAL_PASSED = 469,
 	EVENT_TCP_RESET = 470,	 /* Connections were reset before their address was removed. */
 	EVENT_TCP_TICKLED = 471, /* The clients of a previous owner were sent tickle ACKs. */
 	EVENT_TCP_PROBLEM = 472, /* Connections cannot be listed, shared or reset. */

@@ -120,6 +120,8 @@ struct parameter {
 static const struct parameter no_parameters[] = {{0}};
 static const struct parameter target_required[] = {{"target", JSON_STRING, true}, {0}};
 static const struct parameter target_optional[] = {{"target", JSON_STRING, false}, {0}};
+static const struct parameter move_parameters[] = {
+	{"target", JSON_STRING, false}, {"force", JSON_TRUE, false}, {0}};
 static const struct parameter force_optional[] = {{"force", JSON_TRUE, false}, {0}};
 static const struct parameter ratio_parameters[] = {
 	{"ratio", JSON_INTEGER, true}, {"time", JSON_STRING, false}, {0}};
@@ -519,7 +521,7 @@ static const struct operation operations[ENDPOINT_COUNT_] = {
 	[ENDPOINT_GROUP_START] = {"GroupStart", target_required, plan_single_command, "group",
 				  true},
 	[ENDPOINT_GROUP_STOP] = {"GroupStop", target_optional, plan_single_command, "group", true},
-	[ENDPOINT_GROUP_MOVE] = {"GroupMove", target_optional, plan_single_command, "group", true},
+	[ENDPOINT_GROUP_MOVE] = {"GroupMove", move_parameters, plan_single_command, "group", true},
 	[ENDPOINT_RESOURCE_START] = {"ResourceStart", target_required, plan_single_command,
 				     "resource", true},
 	[ENDPOINT_RESOURCE_STOP] = {"ResourceStop", no_parameters, plan_single_command, "resource",

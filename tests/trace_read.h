@@ -184,6 +184,8 @@ static inline bool is_event_valid(const struct hb_limits *limits, const struct c
 		return e->prereq.group < limits->n_groups && e->prereq.prereq < PREREQ_COUNT_;
 	case CORE_EVENT_CLIENT_LINKS:
 		return e->client_links.group < limits->n_groups;
+	case CORE_EVENT_HOLD:
+		return e->hold.group < limits->n_groups && e->hold.node < limits->n_nodes;
 	case CORE_EVENT_STORAGE:
 		return e->storage.group < limits->n_groups &&
 		       e->storage.access < STORAGE_ACCESS_COUNT_;

@@ -305,6 +305,9 @@ static bool dispatch_resource_event(struct core *c, const struct core_event *eve
 	case CORE_EVENT_CLIENT_LINKS:
 		client_link_on_report(c, event);
 		break;
+	case CORE_EVENT_HOLD:
+		readiness_on_report(c, event);
+		break;
 	case CORE_EVENT_STORAGE:
 		storage_loss_on_report(c, event);
 		break;

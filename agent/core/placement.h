@@ -237,6 +237,11 @@ enum switchover_state switchover_check(const struct core *c, uint16_t group, nod
 enum switchover_state switchover_check_colocated(const struct core *c, uint16_t group,
 						 node_mask targets);
 
+/* ---- agent/core/placement/readiness.c: the gate for planned actions (G82) ---- */
+void readiness_on_report(struct core *c, const struct core_event *event);
+/* Covers the groups that would move with `group`. `target` may be NODE_NONE. */
+struct hold readiness_find_hold(const struct core *c, uint16_t group, uint8_t target);
+
 /* ---- agent/core/placement/owner_wait.c: groups whose owner has lost its lease ---- */
 /* Begins or ends the wait for the other half after an outage. Call it before a proposal (L39). */
 void owner_wait_track_stragglers(struct core *c);

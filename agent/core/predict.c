@@ -227,6 +227,8 @@ static enum stop_risk find_stop_risk(const struct core *c, unsigned int lost, ui
 		return RISK_NONE;
 	if (info.in_maintenance)
 		return RISK_MAINTENANCE;
+	if (heir != NODE_NONE && info.holds[heir] && readiness_find_hold(c, group, heir).kind)
+		return RISK_HELD;
 	if (heir != NODE_NONE && info.unmet_prereq[heir] == PREREQ_WARNING)
 		return RISK_WARNING;
 	if (heir != NODE_NONE && connectivity_get_report(c, lost).arbiter == ARBITER_REACH_GOOD &&

@@ -406,6 +406,7 @@ void core_get_group_info(const struct core *c, uint16_t group, ha_time now,
 	};
 	if (is_coordinator(c) && record->target_state == TARGET_ONLINE && holder == NODE_NONE)
 		ret->may_run_on = c->groups.entries[group].may_run_on;
+	memcpy(ret->holds, c->groups.entries[group].holds, sizeof ret->holds);
 	ret->banned_on = c->groups.entries[group].banned_on;
 	if (is_coordinator(c) && c->groups.entries[group].retry_at.us)
 		ret->retry_us = ha_time_since(c->groups.entries[group].retry_at, now) + 1;

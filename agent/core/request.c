@@ -268,6 +268,8 @@ void request_submit(struct core *c, const struct core_event *event)
 		reply_to_client(c, event->request.token, &r, forced_quorum_handle_request(c, &r));
 	} else if (!force && is_unverified_move(c, &r)) {
 		reply_to_client(c, event->request.token, &r, REPLY_STALE_REPLICA);
+	} else if (!force && core_find_hold(c, r.kind, r.group, r.target).kind) {
+		reply_to_client(c, event->request.token, &r, REPLY_HELD);
 	} else if (c->requests.n_queued == REQUESTS_MAX) {
 		reply_to_client(c, event->request.token, &r, REPLY_BUSY);
 	} else if (r.kind == REQUEST_NODE_START && is_self(c, r.target) && stopped) {
@@ -1078,9 +1080,10 @@ static uint8_t handle_group_pause(struct core *c, const struct request *r)
 
 /*
  * Returns the next eligible node after `current` in the group's node list, or NODE_NONE. The choice
- * favours nodes that have no monitor error and run no group that this group should avoid.
+ * favours nodes that are ready, have no monitor error and run no group that this group should
+ * avoid.
  */
-static uint8_t choose_next_move_target(const struct core *c, uint16_t group, uint8_t current)
+uint8_t request_choose_move_target(const struct core *c, uint16_t group, uint8_t current)
 {
 	const struct core_group_config *g = &c->cfg.groups[group];
 	uint8_t at = 0, second = NODE_NONE;
@@ -1093,7 +1096,8 @@ static uint8_t choose_next_move_target(const struct core *c, uint16_t group, uin
 
 		if (n == current || validate_colocated_target(c, group, n) != REPLY_NONE)
 			continue;
-		if (!exclusion_discourages_node(c, group, n) && !node_has_monitor_error(c, n))
+		if (!exclusion_discourages_node(c, group, n) && !node_has_monitor_error(c, n) &&
+		    readiness_find_hold(c, group, n).kind <= HOLD_COPYING)
 			return n;
 		if (second == NODE_NONE)
 			second = n;
@@ -1161,7 +1165,7 @@ static uint8_t handle_group_move(struct core *c, const struct request *r)
 	if (c->desired.groups[r->group].target_state != TARGET_ONLINE)
 		return REPLY_OFFLINE;
 	if (target == NODE_NONE)
-		target = choose_next_move_target(c, r->group, current);
+		target = request_choose_move_target(c, r->group, current);
 	if (target == NODE_NONE)
 		return REPLY_NO_TARGET;
 	/*

@@ -20,6 +20,7 @@
 #include "agent/daemon/worker_client.h"
 #include "agent/daemon/fence/power.h"
 #include "agent/daemon/fence/watchdog.h"
+#include "agent/daemon/node/readiness.h"
 #include "agent/daemon/node/realtime.h"
 #include "agent/daemon/shutdown_timeout.h"
 #include "agent/daemon/node/bpf.h"
@@ -89,6 +90,7 @@ static void on_event_published(const struct event_record *record, void *userdata
 	standby_check_apply_event(&agent->prereqs.standby, &event);
 	observer_client_apply_event(&agent->prereqs.observer, &event);
 	follower_client_apply_event(&agent->prereqs.follower, &event);
+	readiness_apply_event(&agent->prereqs, &event);
 	network_apply_event(&agent->network, &event);
 	path_monitor_apply_event(&agent->prereqs.storage, &event);
 	fill_monitor_apply_event(&agent->prereqs.fill, &event);

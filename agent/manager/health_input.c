@@ -353,6 +353,8 @@ static void collect_group_health(const struct request_context *req, uint16_t g)
 			continue;
 		if (d->topic == STANDBY_RISK)
 			fact->risk = d->text;
+		else if (d->topic == STANDBY_OBSTACLE)
+			fact->obstacle[d->node] = d->text;
 		else
 			fact->difference[d->node] = d->text;
 	}

@@ -77,10 +77,20 @@ static json_t *describe_risk(enum stop_risk risk, const char *group)
 		return json_sprintf(
 			"group %s would move to a node that cannot reach the arbiter reliably",
 			group);
+	case RISK_HELD:
 	case RISK_NONE:
 	default:
 		return NULL;
 	}
+}
+
+static struct hold get_hold(const struct health_input *input, const struct prediction *p,
+			    uint16_t group)
+{
+	uint8_t heir = p->groups[group].node;
+
+	return (struct hold){
+		.group = group, .node = heir, .kind = input->groups[group].holds[heir]};
 }
 
 static json_t *risks_to_json(const struct health_input *input, const struct prediction *p)
@@ -93,11 +103,23 @@ static json_t *risks_to_json(const struct health_input *input, const struct pred
 			risks,
 			json_sprintf("the heartbeats of node %s are too late to rely on that node",
 				     input->nodes[n].name));
-	for (uint16_t g = 0; g < input->n_groups; g++)
-		if (p->groups[g].risk)
+	for (uint16_t g = 0; g < input->n_groups; g++) {
+		if (p->groups[g].risk == RISK_HELD)
+			(void)json_array_append_new(risks,
+						    hold_describe(input, get_hold(input, p, g)));
+		else if (p->groups[g].risk)
 			(void)json_array_append_new(
 				risks, describe_risk(p->groups[g].risk, input->groups[g].name));
+	}
 	return risks;
+}
+
+static bool awaits_copy(const struct health_input *input, const struct prediction *p)
+{
+	for (uint16_t g = 0; g < input->n_groups; g++)
+		if (p->groups[g].risk == RISK_HELD && get_hold(input, p, g).kind == HOLD_COPYING)
+			return true;
+	return false;
 }
 
 static json_t *report_to_json(const struct core *core, uint8_t node)
@@ -127,12 +149,13 @@ json_t *handle_get_prediction(struct request_context *req)
 		if (!req->config->nodes[n].removed)
 			(void)json_array_append_new(
 				nodes,
-				json_pack("{s:s, s:b, s:o, s:o, s:o, s:o}", "name",
+				json_pack("{s:s, s:b, s:o, s:o, s:o, s:b, s:o}", "name",
 					  req->config->nodes[n].name, "member",
 					  req->health->nodes[n].member, "crash_outages",
 					  outages_to_json(req->health, n, &crash[n]),
 					  "stop_outages", outages_to_json(req->health, n, &stop[n]),
 					  "stop_risks", risks_to_json(req->health, &stop[n]),
+					  "stop_awaits_copy", awaits_copy(req->health, &stop[n]),
 					  "report", report_to_json(req->core, n)));
 	/* A quotation mark in the configuration is ordinary text. */
 	agent_conn_show_output(true);

@@ -106,6 +106,11 @@ json_t *problems_to_json(const struct request_context *req, const struct health_
 void health_input_predict_failovers(const struct request_context *req);
 manager_handler_fn handle_get_prediction;
 
+/* ---- agent/manager/hold_text.c ---- */
+
+/* Returns a string with the cause of the hold and the ways forward. */
+json_t *hold_describe(const struct health_input *input, struct hold hold);
+
 /* ---- agent/manager/status_socket.c: the status fast path ---- */
 
 /*

@@ -14,12 +14,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#define TIMEOUT_US (300 * USEC_PER_SEC)
+#define TIMEOUT_US   (300 * USEC_PER_SEC)
+#define COPY_WAIT_US (20 * USEC_PER_SEC)
 
 struct reboot_check {
 	struct cli *cli;
 	const char *node;
-	bool holds_lock; /* The node holds the reboot lock. */
+	bool holds_lock;  /* The node holds the reboot lock. */
+	bool awaits_copy; /* One of the reasons ends by itself (G82). */
 	json_t *reasons;
 	ha_time deadline;
 };
@@ -76,6 +78,7 @@ static void check_prediction(struct reboot_check *check)
 
 	if (!field_get_bool(node, "member"))
 		add_blocking_reason(check, "the membership of node %s is changing", check->node);
+	check->awaits_copy = field_get_bool(node, "stop_awaits_copy");
 	field_each (item, node, "stop_risks")
 		add_blocking_reason(check, "%s", json_string_value(item) ?: "");
 	field_each (item, node, "stop_outages")
@@ -88,6 +91,7 @@ static void evaluate_reboot_safety(struct reboot_check *check)
 	const json_t *server;
 
 	json_array_clear(check->reasons);
+	check->awaits_copy = false;
 	call_redirect_to_member(check->cli, check->cli->err);
 	status = call_get_status(check->cli);
 	server = field_find_by_name(status, "nodes", check->node);
@@ -248,14 +252,20 @@ static enum cli_exit print_reboot_decision(struct reboot_check *check)
 static enum cli_exit check_or_wait_until_reboot_allowed(struct reboot_check *check,
 							const struct cli_args *args)
 {
+	const ha_time copied_by = ha_time_add(clock_boottime(), COPY_WAIT_US);
+
 	for (bool reported = false;; reported = true) {
+		bool waits;
+
 		evaluate_reboot_safety(check);
 		if (ssh_session_is_lost(check->cli))
 			return CLI_FAILED;
 		if (!json_array_size(check->reasons) && cli_has_option(args, "take") &&
 		    !check->holds_lock)
 			take_reboot_lock_and_move_groups(check);
-		if (!json_array_size(check->reasons) || !cli_has_option(args, "wait") ||
+		waits = cli_has_option(args, "wait") ||
+			(check->awaits_copy && !ha_time_reached(copied_by, clock_boottime()));
+		if (!json_array_size(check->reasons) || !waits ||
 		    ha_time_reached(check->deadline, clock_boottime()))
 			return print_reboot_decision(check);
 		if (!reported)

@@ -153,6 +153,7 @@ struct prereq_message {
 enum standby_topic {
 	STANDBY_DIFFERENCE, /* from the owner (G16c) */
 	STANDBY_RISK,	    /* to acknowledged writes (G16e) */
+	STANDBY_OBSTACLE,   /* to the start (G16c) */
 	STANDBY_TOPIC_COUNT_,
 };
 
@@ -161,6 +162,7 @@ struct standby_difference {
 	char group[NAME_SIZE];
 	uint8_t node;
 	uint8_t topic;		    /* enum standby_topic */
+	bool in_files;		    /* A difference concerns more than packages and accounts. */
 	char text[EVENT_TEXT_SIZE]; /* "" if this entry is unused */
 };
 #define STANDBY_DIFFERENCES_MAX 64

@@ -570,6 +570,10 @@ static const struct event_info catalogue[] = {
 	 "the resource agent reports {resource} as running on {node} right after a "
 	 "successful stop, so a crash of the service may go unnoticed{text}. Check the agent's "
 	 "monitor action and its parameters"},
+	{EVENT_REHEARSAL_FAILED, EVENT_INFO, "rehearsal-failed", {NULL},
+	 "group {group} would fail to start on {node}, so planned moves are refused{text}"},
+	{EVENT_REHEARSAL_PASSED, EVENT_INFO, "rehearsal-passed", {NULL},
+	 "{node} no longer expects the start of group {group} to fail{text}"},
 	{EVENT_TCP_RESET, EVENT_INFO, "tcp-reset", {"number of connections"},
 	 "{node} reset {0} TCP {0?connections|connection|connections} of the floating IP of "
 	 "resource {resource}{text}"},
@@ -599,7 +603,7 @@ static const struct event_info catalogue[] = {
 	 "resource {resource} on {node} is not isolated{text}"},
 	{EVENT_LEAK_ENDED, EVENT_NOTICE, "leak-ended", {"1 if temporary, 2 if proven"},
 	 "group {group} counts as isolated again{text}"},
-	{EVENT_STANDBY_DIFFERS, EVENT_WARNING, "standby-differs", {NULL},
+	{EVENT_STANDBY_DIFFERS, EVENT_WARNING, "standby-differs", {"1 if files differ"},
 	 "the standby {node} differs from the owner of group {group}{text}"},
 	{EVENT_STANDBY_MATCHES, EVENT_NOTICE, "standby-matches", {NULL},
 	 "the differences of {node} for group {group} have ended or were accepted{text}"},

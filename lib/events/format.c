@@ -381,7 +381,8 @@ DEFINE_TABLE_APPENDER(
 	[REPLY_COLOCATION] = "refused, a colocated group cannot run on that node",
 	[REPLY_RUNS_ELSEWHERE] = "refused, the group is running on another node",
 	[REPLY_NEEDED_FOR_QUORUM] = "refused, the other nodes would lose quorum",
-	[REPLY_STALE_REPLICA] = "refused, the replica on that node is not in sync")
+	[REPLY_STALE_REPLICA] = "refused, the replica on that node is not in sync",
+	[REPLY_HELD] = "refused, the next node is not ready")
 DEFINE_TABLE_APPENDER(
 	append_skip_reason,
 	MONITOR_SKIP_COUNT_, [SKIP_INACTIVE] = "its recovery target is not running on that node",

@@ -183,7 +183,7 @@ DEFINE_ENUM_TO_STRING(reply_code_to_string, reply_code, code, REPLY_CODE_COUNT_,
 		      "no-target", "offline", "store-failed", "timeout", "maintenance", "excluded",
 		      "monitor-error", "bad-value", "not-ready", "target-up", "not-confirmed-down",
 		      "unmet-prerequisite", "colocated", "wrong-node", "needed", "stale-replica",
-		      "old-version")
+		      "old-version", "standby-not-ready")
 
 DEFINE_ENUM_TO_STRING(switchover_state_to_string, switchover_state, state, SWITCHOVER_STATE_COUNT_,
 		      "?", "safe", "not-in-sync", "unverified")

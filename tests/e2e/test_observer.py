@@ -83,8 +83,14 @@ def test_upload_is_reported_until_it_is_accepted(c):
     assert c.reported() == {uploads}
     c.run('n3', 'holdfast status', status=1)
 
+    # No planned action leaves them behind, unless the administrator insists.
+    c.wait_for('n2', 'holdfast may reboot n1', status=1)
+    for command in 'may reboot n1', 'node standby n1', 'node stop n1 --yes', 'group move app':
+        refusal = c.run('n2', f'holdfast {command}', status=1)
+        assert f'would leave its data in {uploads} behind' in refusal
+    c.run('n1', re.search('To insist: (.*)', refusal)[1])
+
     # The data are still on n1 after a move and after the restart of any daemon.
-    c.run('n1', 'holdfast group move app n2')
     for node in 'n1', 'n3':
         c.run(node, 'systemctl restart holdfast')
         c.wait_for(node, 'holdfast status | grep "has data in"', status=1)

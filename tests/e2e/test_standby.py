@@ -29,6 +29,7 @@ def test_broken_standby_is_reported_and_repaired(c):
     c.wait_problem('prerequisite-unmet', 'app.service: its configuration fails the test')
     c.wait_problem('standby-differs', 'standby n2 differs from the owner of group app: /etc/shop/m')
     c.run('n1', 'holdfast may reboot', status=1)
+    assert 'would fail to start on n2' in c.run('n1', 'holdfast group move app', status=1)
     assert 'error in password=s3cret' in c.run('n1', CHECK, status=1)
     c.run('n2', '! (holdfast events --json; holdfast status --json; journalctl) | grep s3cret')
     c.run('n2', 'test ! -e /var/written -a ! -e /run/written')
@@ -104,7 +105,7 @@ def test_edit_is_not_undone_after_a_failover(c):
     c.run('n1', CHECK)
     assert len(set(c.on_hosts('stat -c %y /etc/shop/main'))) == 1
     c.run('n1', 'cd /etc/shop; echo port 82 >>main; echo new >new; rm old')
-    c.run('n1', 'holdfast group move app n2')
+    c.run('n1', 'holdfast group move app n2 --force')
 
     output = c.run('n3', CHECK, status=1)
     assert 'n1: /etc/shop/main differs (newer on n1: ' in output, output

@@ -343,6 +343,7 @@ static const struct core_event samples[] = {
 	{.type = CORE_EVENT_SNAPSHOT, .snapshot = {1, {5, 6, 0}, &written_snapshot}},
 	{.type = CORE_EVENT_SNAPSHOT, .snapshot = {1, {7, 8, 1}, NULL}},
 	{.type = CORE_EVENT_KEYS_CHANGED},
+	{.type = CORE_EVENT_HOLD, .hold = {.node = 1, .kind = HOLD_DIFFERS}},
 	{.type = CORE_EVENT_CLIENT_LINKS, .client_links = {.links = 5}},
 	{.type = CORE_EVENT_CONFIG_BLOCKED},
 	{.type = CORE_EVENT_DISK,

@@ -76,11 +76,14 @@ static uint64_t rank_node_without_monitors(const struct core *c, uint16_t group,
 
 /*
  * Returns how suitable `node` is for the group. A lower rank is better. Within one rank, the order
- * of the group's node list decides. A monitor error shares the lowest bit with a lost arbiter.
+ * of the group's node list decides. A monitor error shares the lowest bit with a lost arbiter, and
+ * with a node that is not ready (G82).
  */
 static uint64_t rank_node(const struct core *c, uint16_t group, unsigned int node)
 {
-	return (rank_node_without_monitors(c, group, node) | node_has_monitor_error(c, node)) +
+	bool is_doubtful = node_has_monitor_error(c, node) || c->groups.entries[group].holds[node];
+
+	return (rank_node_without_monitors(c, group, node) | is_doubtful) +
 	       UINT64_C(4) * score_deficit(c, group, node, false);
 }
 
@@ -249,7 +252,8 @@ uint8_t placement_find_failback_node(const struct core *c, uint16_t group)
 	if (ordering_start_block(c, group, &other) != GROUP_BLOCK_NONE)
 		return NODE_NONE;
 	for (uint8_t n = 0; n < c->cfg.n_nodes; n++)
-		if (c->peers[n].header.hardware >= HARDWARE_RECOVERED) /* G110 */
+		if (c->peers[n].header.hardware >= HARDWARE_RECOVERED || /* G110 */
+		    readiness_find_hold(c, group, n).kind)
 			nodes &= ~node_bit(n);
 	if (placement_uses_priorities(c, group)) {
 		uint8_t n = find_higher_scoring_node(c, group, record->owner);

@@ -19,6 +19,8 @@
 
 #include <string.h>
 
+#define COPY_WAIT_US (20 * USEC_PER_SEC)
+
 static void reject_command(struct api *api, struct varlink_call *call, struct command command,
 			   enum reply_code code)
 {
@@ -224,10 +226,37 @@ static void describe_requester(const struct varlink_call *call, const struct com
 		utf8_format(ret + n, EVENT_TEXT_SIZE - n, " (%s)", typed);
 }
 
+static bool awaits_copy(const struct api *api, const struct command *command)
+{
+	return !command->force &&
+	       core_find_hold(api->ctx->core, command->kind, command->group, command->target)
+			       .kind == HOLD_COPYING;
+}
+
+static void post_to_core(struct api *api, struct pending_command *slot)
+{
+	struct command *command = &slot->command;
+	char requester[EVENT_TEXT_SIZE];
+
+	describe_requester(slot->call, command, requester);
+	slot->held_until = HA_TIME_ZERO;
+	command->submitted = true;
+	command->from = command_concerns_group(command) ? find_node_running_group(api->ctx, command)
+							: NODE_NONE;
+	api->ctx->post_event(api->ctx, &(struct core_event){.type = CORE_EVENT_REQUEST,
+							    .request = {.kind = command->kind,
+									.target = command->target,
+									.group = command->group,
+									.object = command->object,
+									.ratio = command->ratio,
+									.value = command->value,
+									.token = slot->token,
+									.text = requester}});
+}
+
 void command_submit(struct api *api, struct varlink_call *call, struct command command)
 {
 	struct pending_command *slot = NULL;
-	char requester[EVENT_TEXT_SIZE];
 
 	for (struct pending_command *e = api->pending_commands;
 	     e < api->pending_commands + COMMANDS_MAX; e++) {
@@ -243,22 +272,25 @@ void command_submit(struct api *api, struct varlink_call *call, struct command c
 				"too many commands are in progress on this node. Try again later");
 		return;
 	}
-	describe_requester(call, &command, requester);
-	command.submitted = true;
-	command.from = command_concerns_group(&command)
-			       ? find_node_running_group(api->ctx, &command)
-			       : NODE_NONE;
-	*slot = (struct pending_command){command, call, ++api->last_token};
-	api->ctx->post_event(api->ctx, &(struct core_event){.type = CORE_EVENT_REQUEST,
-							    .request = {.kind = command.kind,
-									.target = command.target,
-									.group = command.group,
-									.object = command.object,
-									.ratio = command.ratio,
-									.value = command.value,
-									.token = slot->token,
-									.text = requester}});
+	*slot = (struct pending_command){command, call, ++api->last_token,
+					 ha_time_add(clock_boottime(), COPY_WAIT_US)};
+	if (awaits_copy(api, &command))
+		return;
+	post_to_core(api, slot);
 	api->ctx->run_iteration(api->ctx);
+}
+
+void command_release_held(struct api *api, ha_time now)
+{
+	for (struct pending_command *e = api->pending_commands;
+	     e < api->pending_commands + COMMANDS_MAX; e++) {
+		if (!e->held_until.us)
+			continue;
+		if (!e->call)
+			*e = (struct pending_command){0};
+		else if (ha_time_reached(e->held_until, now) || !awaits_copy(api, &e->command))
+			post_to_core(api, e);
+	}
 }
 
 /* ---- API methods that perform steps 1 and 2 ---- */

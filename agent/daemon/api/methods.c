@@ -486,6 +486,7 @@ static void start_history_update_if_due(struct api *api, ha_time now)
 void api_run_pending_work(struct api *api, ha_time now)
 {
 	fault_inject_undo_abandoned(api, now);
+	command_release_held(api, now);
 	site_pairing_run_timers(api, now);
 	pair_update_all(api, now);
 	site_role_run_timers(api, now);

@@ -34,6 +34,13 @@ static struct followed_group *find_group(struct followed_files *all, const char 
 	return NULL;
 }
 
+const uint8_t *follower_client_get_states(struct follower_client *client, const char *group)
+{
+	const struct followed_group *found = find_group(&client->all, group);
+
+	return found ? found->states : NULL;
+}
+
 static void store_reason(struct followed_files *all, const char *group, uint8_t node,
 			 const char *text)
 {

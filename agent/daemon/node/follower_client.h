@@ -41,6 +41,8 @@ void follower_client_update(struct follower_client *client, ha_time now);
 void follower_client_reload(struct follower_client *client);
 /* Call this with the events of all nodes, in order. */
 void follower_client_apply_event(struct follower_client *client, const struct event *event);
+/* Returns an enum files_state for each node, or NULL if no node has reported on the group. */
+const uint8_t *follower_client_get_states(struct follower_client *client, const char *group);
 void follower_client_destroy(struct follower_client *client);
 
 #endif

@@ -5,6 +5,7 @@
  */
 #include "agent/daemon/node/prereq.h"
 
+#include "agent/daemon/node/readiness.h"
 #include "agent/daemon/node/bpf.h"
 #include "agent/daemon/node/prereq_client.h"
 #include "lib/status/event_names.h"
@@ -481,6 +482,7 @@ static void check_group_prereqs(struct prereqs *prereqs, uint16_t g, ha_time now
 	struct core_group_info info;
 
 	core_get_group_info(prereqs->ctx->core, g, now, &info);
+	readiness_update(prereqs, g, &info);
 	conflicts_probe_failed_group(&prereqs->conflicts, g,
 				     info.desired.target_state == TARGET_ONLINE &&
 					     info.state != GROUP_ONLINE &&

@@ -32,6 +32,7 @@ static const struct {
 } topics[STANDBY_TOPIC_COUNT_] = {
 	[STANDBY_DIFFERENCE] = {"difference", EVENT_STANDBY_DIFFERS, EVENT_STANDBY_MATCHES},
 	[STANDBY_RISK] = {"risk", EVENT_WRITES_AT_RISK, EVENT_WRITES_AT_RISK_ENDED},
+	[STANDBY_OBSTACLE] = {"obstacle", EVENT_REHEARSAL_FAILED, EVENT_REHEARSAL_PASSED},
 };
 
 uint8_t standby_check_find_owner(const struct daemon_context *ctx, uint16_t group)
@@ -159,8 +160,8 @@ json_t *standby_check_describe_unit(const struct daemon_context *ctx, const char
 
 /* ---- the differences of all nodes ---- */
 
-static struct standby_difference *find_difference(struct standby_check *check, const char *group,
-						  uint8_t node, uint8_t topic)
+struct standby_difference *standby_check_find(struct standby_check *check, const char *group,
+					      uint8_t node, uint8_t topic)
 {
 	for (size_t i = 0; i < STANDBY_DIFFERENCES_MAX; i++) {
 		struct standby_difference *d = &check->differences[i];
@@ -190,11 +191,12 @@ void standby_check_apply_event(struct standby_check *check, const struct event *
 		topic++;
 	if (topic == STANDBY_TOPIC_COUNT_ || event->group >= config->n_groups)
 		return;
-	d = find_difference(check, config->groups[event->group].name, event->origin, topic)
-		    ?: find_difference(check, NULL, 0, 0);
+	d = standby_check_find(check, config->groups[event->group].name, event->origin, topic)
+		    ?: standby_check_find(check, NULL, 0, 0);
 	if (!d)
 		return;
-	*d = (struct standby_difference){.node = event->origin, .topic = topic};
+	*d = (struct standby_difference){
+		.node = event->origin, .topic = topic, .in_files = event->arg[0]};
 	(void)snprintf(d->group, sizeof d->group, "%s", config->groups[event->group].name);
 	if (event->id == topics[topic].begins)
 		memcpy(d->text, event->text, sizeof d->text);
@@ -204,18 +206,27 @@ static void report_topic(struct standby_check *check, uint16_t group, uint8_t to
 {
 	struct daemon_context *ctx = check->ctx;
 	const struct standby_difference *known =
-		find_difference(check, ctx->config->groups[group].name, ctx->self, topic);
+		standby_check_find(check, ctx->config->groups[group].name, ctx->self, topic);
 	const char *text = "";
+	bool in_files = false;
 	struct event event;
 
-	for (uint16_t i = 0; i < ctx->config->n_resources && !*text; i++)
-		if (ctx->config->resources[i].group == group)
-			text = check->results[i].found[topic];
+	for (uint16_t i = 0; i < ctx->config->n_resources && !in_files; i++) {
+		const struct standby_result *result = &check->results[i];
+
+		if (ctx->config->resources[i].group != group || !*result->found[topic])
+			continue;
+		in_files = topic == STANDBY_DIFFERENCE && result->differs_in_files;
+		if (!*text || in_files)
+			text = result->found[topic];
+	}
 	/* An event that finds no free entry would be repeated for ever. */
-	if (known ? strcmp(known->text, text) == 0 : !*text || !find_difference(check, NULL, 0, 0))
+	if (known ? strcmp(known->text, text) == 0
+		  : !*text || !standby_check_find(check, NULL, 0, 0))
 		return;
 	event = context_make_event(ctx, *text ? topics[topic].begins : topics[topic].ends);
 	event.group = group;
+	event.arg[0] = in_files;
 	(void)snprintf(event.text, sizeof event.text, "%s", text);
 	ctx->log_event(ctx, &event);
 }
@@ -247,6 +258,8 @@ static void record_result(struct standby_result *result, const char *failure, co
 		if (text)
 			confirm |= update_finding(result->found[t], &result->saw[t], text);
 	}
+	if (json_object_get(found, "difference"))
+		result->differs_in_files = field_get_bool(found, "in_files");
 	result->due = ha_time_add(clock_boottime(), confirm ? CONFIRM_US : INTERVAL_US);
 }
 

@@ -17,7 +17,8 @@ struct standby_result {
 	char resource[NAME_SIZE];
 	char failure[EVENT_TEXT_SIZE], found[STANDBY_TOPIC_COUNT_][EVENT_TEXT_SIZE];
 	bool saw_failure, saw[STANDBY_TOPIC_COUNT_]; /* in the last check, even if unconfirmed */
-	ha_time due;				     /* zero: not scheduled yet */
+	bool differs_in_files;
+	ha_time due; /* zero: not scheduled yet */
 };
 
 /* All fields but `ctx` start as zero. */
@@ -42,6 +43,9 @@ void standby_check_repeat(struct standby_check *check);
 void standby_check_reload(struct standby_check *check);
 /* Call this with the events of all nodes, in order. */
 void standby_check_apply_event(struct standby_check *check, const struct event *event);
+/* Returns the node's finding about the group, or with a `group` of NULL an unused entry. */
+struct standby_difference *standby_check_find(struct standby_check *check, const char *group,
+					      uint8_t node, uint8_t topic);
 /* Returns why the start of the group would fail on this node, or NULL if no reason is known. */
 const char *standby_check_get_failure(const struct standby_check *check, uint16_t group);
 

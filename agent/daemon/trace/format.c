@@ -578,6 +578,7 @@ static const struct {
 	TRACED_FIELD(PREREQ, prereq.unreachable_us), TRACED_FIELD(PREREQ, prereq.text),
 	TRACED_FIELD(CLIENT_LINKS, client_links.group),
 	TRACED_FIELD(CLIENT_LINKS, client_links.links),
+	TRACED_FIELD(HOLD, hold.group), TRACED_FIELD(HOLD, hold.node), TRACED_FIELD(HOLD, hold.kind),
 	TRACED_FIELD(STORAGE, storage.group), TRACED_FIELD(STORAGE, storage.access),
 	TRACED_FIELD(STORAGE, storage.silent_us),
 	TRACED_FIELD(RESERVATION, reservation.resource),

@@ -972,10 +972,13 @@ static void check_standby_differences(const struct health_input *input,
 				   "Check: " HEALTH_COMMAND "service check %s",
 				   node, g->name, standby->files_reason, g->name);
 		else if (g->difference[n])
-			health_add(report, PROBLEM_STANDBY_DIFFERS, g->name,
-				   "the standby %s differs from the owner of group %s: %s\n"
-				   "Check: " HEALTH_COMMAND "service check %s",
-				   node, g->name, g->difference[n], g->name);
+			health_add_as(report,
+				      g->holds[n] == HOLD_DIFFERS ? HEALTH_DEGRADED
+								  : HEALTH_HEALTHY,
+				      PROBLEM_STANDBY_DIFFERS, g->name,
+				      "the standby %s differs from the owner of group %s: %s\n"
+				      "Check: " HEALTH_COMMAND "service check %s",
+				      node, g->name, g->difference[n], g->name);
 	}
 }
 

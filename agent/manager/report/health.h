@@ -204,6 +204,7 @@ struct health_group {
 	/* Each node's message about its unmet prerequisite; NULL if unknown. */
 	const char *prereq_text[NODES_MAX];
 	const char *difference[NODES_MAX]; /* How each standby differs from the owner, or NULL. */
+	const char *obstacle[NODES_MAX];   /* Why its rehearsal fails there, or NULL. */
 	/* For each of the group's nodes but `current`. The reason is NULL below STANDBY_DIFFERS. */
 	struct health_standby {
 		enum standby_state state;

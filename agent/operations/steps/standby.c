@@ -629,13 +629,23 @@ static json_t *summarize_kind(const struct report *r, enum finding_kind kind)
 	return standby_summarize(text, n);
 }
 
+static bool differs_in_files(const struct report *r)
+{
+	for (size_t i = 0; i < r->n; i++)
+		if (r->findings[i]->kind == FINDING_DIFFERENCE && r->findings[i]->file &&
+		    !r->findings[i]->accepted)
+			return true;
+	return false;
+}
+
 /* For holdfastd, which shows these texts to all roles. A missing text is unknown. */
 static json_t *summarize_standby(const struct standby *s, const json_t *)
 {
 	_cleanup_(report_free) const struct report r = make_report(s, true);
 
-	return json_pack("{s:o, s:o, s:o*}", "obstacle", summarize_kind(&r, FINDING_OBSTACLE),
-			 "risk", summarize_kind(&r, FINDING_RISK), "difference",
+	return json_pack("{s:b, s:o, s:o, s:o*}", "in_files", differs_in_files(&r), "obstacle",
+			 summarize_kind(&r, FINDING_OBSTACLE), "risk",
+			 summarize_kind(&r, FINDING_RISK), "difference",
 			 r.compared ? summarize_kind(&r, FINDING_DIFFERENCE) : NULL);
 }
 
