@@ -109,6 +109,21 @@ static bool revert_settings(struct operation *op, const json_t *)
 
 /* ---- the rolling restart ---- */
 
+/* Returns a node of the database that has failed or left, or NULL. */
+static const char *find_lost_node(const struct operation *op, const json_t *status)
+{
+	const char *name;
+
+	each_string (name, postgres_get_nodes(op)) {
+		const json_t *node = field_find_by_name(status, "nodes", name);
+
+		if (field_equals(node, "state", "unreachable") ||
+		    field_equals(node, "state", "left"))
+			return name;
+	}
+	return NULL;
+}
+
 /* Returns false with a problem. */
 static bool wait_until_in_sync(struct operation *op)
 {
@@ -124,6 +139,8 @@ static bool wait_until_in_sync(struct operation *op)
 		if (*primary && strcmp(primary, get_node(op, 0)) != 0)
 			postgres_add_problem("%s has become the primary during the change",
 					     primary);
+		else if (find_lost_node(op, status))
+			postgres_add_problem("%s has left the cluster", find_lost_node(op, status));
 		else if (runner_is_interrupted(op))
 			postgres_add_problem("%s", operation_get_cause(op));
 		else if (field_equals(database, "status", "Normal"))
