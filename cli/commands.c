@@ -192,7 +192,7 @@ static const struct cli_option drill_options[] = {
 	 "how to cause the failover (default: move); 'manual' waits for you to cause a failure"},
 	{"monitor", 0, "MONITOR", "the monitor in which to inject a failure (with --by monitor)"},
 	{"back", 0, NULL, "move the group back afterwards"},
-	{"force", 0, NULL, "run even if the cluster is not healthy"},
+	{"force", 0, NULL, "run even if the cluster is not healthy, or a standby not ready"},
 	YES_OPTION,
 	{"timeout", 0, "TIME", "time limit for each step (default 5m)"},
 	{0},
@@ -234,6 +234,7 @@ static const struct cli_option cutover_options[] = {
 
 static const struct cli_option node_remove_options[] = {
 	{"manual-mode", 0, NULL, "accept that the two remaining nodes fail over only on command"},
+	{"force", 0, NULL, "stop the node even if 'node stop' would refuse"},
 	YES_OPTION,
 	{0},
 };

@@ -90,24 +90,13 @@ static json_t *take_field(json_t *reply, const char *name)
 	return field;
 }
 
-static json_t *describe_step(struct node_step step)
-{
-	return json_pack("{s:s, s:s, s:o*}", "unit", step.unit, "step", step.name, "input",
-			 step.input);
-}
-
-json_t *cluster_run_step(struct operation *op, const char *node, struct node_step step,
-			 uint64_t timeout_us)
-{
-	return take_field(cluster_call(op, node, "UnitStep", describe_step(step), timeout_us),
-			  "output");
-}
-
 json_t *cluster_try_step(const struct operation *op, const char *node, struct node_step step,
 			 uint64_t timeout_us)
 {
-	return take_field(cluster_try(op, node, "UnitStep", describe_step(step), timeout_us),
-			  "output");
+	json_t *parameters = json_pack("{s:s, s:s, s:o*}", "unit", step.unit, "step", step.name,
+				       "input", step.input);
+
+	return take_field(cluster_try(op, node, "UnitStep", parameters, timeout_us), "output");
 }
 
 /* ---- the state of the cluster ---- */

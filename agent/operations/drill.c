@@ -223,28 +223,38 @@ static void report_services(struct drill *d, const json_t *prediction)
 
 /* ---- the fault ---- */
 
-/* Holdfast cannot verify some standbys. The cluster is then not healthy, so --force was given. */
+/* Returns the parameter "force", which also passes a standby that is unverified or not ready. */
+static json_t *get_force(const struct drill *d)
+{
+	return operation_has_option(d->op, "force") ||
+			       field_equals(d->before, "switchover", "unverified")
+		       ? json_true()
+		       : NULL;
+}
+
 static bool move_group(struct drill *d, const char *node, const char *check)
 {
-	bool force = field_equals(d->before, "switchover", "unverified");
+	json_t *parameters = json_pack("{s:s, s:s*, s:o*}", "group", d->group, "node", node,
+				       "force", get_force(d));
 
-	return report_reply(d,
-			    cluster_call(d->op, NULL, "GroupMove",
-					 json_pack("{s:s, s:s*, s:o*}", "group", d->group, "node",
-						   node, "force", force ? json_true() : NULL),
-					 DRILL_TIMEOUT_US),
+	return report_reply(d, cluster_call(d->op, NULL, "GroupMove", parameters, DRILL_TIMEOUT_US),
 			    check);
 }
 
 /* Returns the reply, or NULL with op->failure. */
-static json_t *call_source(struct drill *d, const char *method, json_t *while_connected)
+static json_t *call_source(struct drill *d, bool injects)
 {
+	json_t *parameters = json_pack("{s:s, s:s*}", "node", d->from, "monitor", d->monitor);
 	json_t *reply = NULL;
-	int r = varlink_client_call(d->source, method,
-				    json_pack("{s:s, s:s*, s:o*}", "node", d->from, "monitor",
-					      d->monitor, "while_connected", while_connected),
-				    DRILL_TIMEOUT_US, &reply);
+	int r;
 
+	if (injects)
+		(void)json_object_set_new(parameters, "while_connected", json_true());
+	if (injects && d->method == BY_NODE && operation_has_option(d->op, "force"))
+		(void)json_object_set_new(parameters, "force", json_true());
+	r = varlink_client_call(d->source,
+				injects ? methods[d->method].call : methods[d->method].undo,
+				parameters, DRILL_TIMEOUT_US, &reply);
 	if (r < 0)
 		(void)cluster_fail_call(d->op, d->source, r);
 	return reply;
@@ -268,7 +278,7 @@ static bool cause_failover(struct drill *d)
 				    field_equals(d->op->status, "self", d->from) ? NULL : d->from);
 	if (!d->source)
 		return report(d, false, "the node accepts commands", operation_get_cause(d->op));
-	return report_reply(d, call_source(d, methods[d->method].call, json_true()), begun);
+	return report_reply(d, call_source(d, true), begun);
 }
 
 /* ---- waiting ---- */
@@ -436,7 +446,7 @@ static void verify_failover(struct drill *d, ha_time served_at)
 /* Only a refusal is a failure, because a broken connection has removed the fault too. */
 static void remove_fault(struct drill *d)
 {
-	json_t *reply = call_source(d, methods[d->method].undo, NULL);
+	json_t *reply = call_source(d, false);
 
 	if (!reply && !*field_get_string(d->op->failure, "error"))
 		reply = json_object();

@@ -99,9 +99,7 @@ struct node_step {
 	json_t *input; /* The call takes ownership. */
 };
 
-/* Like cluster_call() and cluster_try() with the method UnitStep, but returns the step's output. */
-json_t *cluster_run_step(struct operation *op, const char *node, struct node_step step,
-			 uint64_t timeout_us);
+/* Like cluster_try() with the method UnitStep, but returns the step's output. */
 json_t *cluster_try_step(const struct operation *op, const char *node, struct node_step step,
 			 uint64_t timeout_us);
 /* Returns a new reference to the present status, or NULL. */

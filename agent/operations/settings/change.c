@@ -28,7 +28,8 @@ void change_plan(struct change *change, struct plan *plan)
 		plan_add_step(plan, &step_verify_groups, NULL);
 	plan_add_step(plan, &step_no_return, NULL);
 	if (json_array_size(change->moves) > 0)
-		plan_add_step(plan, &step_move_groups, json_pack("{s:O}", "moves", change->moves));
+		plan_add_step(plan, &step_move_groups,
+			      json_pack("{s:O, s:b}", "moves", change->moves, "force", force));
 	plan_add_step(plan, &step_report_groups, NULL);
 	(void)json_object_set_new(op->notes, "groups", groups_describe_expectation(change));
 	/*

@@ -234,10 +234,14 @@ static bool move_groups(struct operation *op, const json_t *arguments)
 	field_each (move, arguments, "moves") {
 		json_auto_t *status = wait_until_settled(op);
 		const char *group = field_get_string(move, "group");
+		json_auto_t *subject = operation_require(json_sprintf("group %s", group));
 
 		/* A group that has restarted for the change is placed by the new rules. */
 		if (!field_equals(move, "from", cluster_find_owner(status, group) ?: "") ||
-		    cluster_command_group(op, "GroupMove", group, field_get_string(move, "to")))
+		    cluster_command(op, "GroupMove", json_string_value(subject),
+				    json_pack("{s:s, s:s, s:O*}", "group", group, "node",
+					      field_get_string(move, "to"), "force",
+					      json_object_get(arguments, "force"))))
 			continue;
 		operation_say(op, OPERATION_NOTICE, "holdfast: group move failed: %s",
 			      operation_get_cause(op));

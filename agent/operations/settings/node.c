@@ -152,13 +152,15 @@ const struct step_type step_forget_volumes = {.name = "forget-volumes", .run = f
 
 /* ---- stopping the node ---- */
 
-static bool command_node(struct operation *op, const char *method, const json_t *arguments)
+static bool command_node(struct operation *op, const char *method, const json_t *arguments,
+			 bool force)
 {
 	const char *name = field_get_string(arguments, "node");
 	json_auto_t *subject = operation_require(json_sprintf("node %s", name));
 
-	return cluster_command(op, method, json_string_value(subject),
-			       json_pack("{s:s}", "node", name));
+	return cluster_command(
+		op, method, json_string_value(subject),
+		json_pack("{s:s, s:o*}", "node", name, "force", force ? json_true() : NULL));
 }
 
 /* Returns a new reference to the node's present status, or NULL. */
@@ -174,14 +176,15 @@ static bool stop_node(struct operation *op, const json_t *arguments)
 {
 	json_auto_t *node = query_node(op, arguments);
 
-	return !is_reachable(node) || command_node(op, "NodeStop", arguments);
+	return !is_reachable(node) ||
+	       command_node(op, "NodeStop", arguments, field_get_bool(arguments, "force"));
 }
 
 static bool start_node_again(struct operation *op, const json_t *arguments)
 {
 	const char *name = field_get_string(arguments, "node"), *cause = operation_get_cause(op);
 
-	if (!command_node(op, "NodeStart", arguments))
+	if (!command_node(op, "NodeStart", arguments, false))
 		return operation_fail(
 			op, OPERATION_FAILED, "NotUndone",
 			"%s is stopped, but not removed. Repeat this command, or start "
@@ -306,7 +309,8 @@ void plan_node_remove(struct operation *op, struct plan *plan)
 	const char *name = operation_get_argument(op, 0);
 	const json_t *node = field_find_by_name(op->status, "nodes", name);
 	json_auto_t *arguments =
-		operation_require(json_pack("{s:s, s:[]}", "node", name, "purged"));
+		operation_require(json_pack("{s:s, s:b, s:[]}", "node", name, "force",
+					    operation_has_option(op, "force"), "purged"));
 	struct change change = {.op = op};
 
 	check_removable(op, node, name);
