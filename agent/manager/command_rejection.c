@@ -476,12 +476,11 @@ static void explain_service_mode_rejection(const struct request_context *req,
 	}
 }
 
-static _Noreturn void fail_with_hold(const struct request_context *req, const struct command *c,
-				     const char *name)
+static _Noreturn void fail_with_hold(const struct request_context *req, const struct command *c)
 {
 	struct hold hold = core_find_hold(req->core, c->kind, c->group, c->target);
 
-	fail_exit(reply_code_to_string(REPLY_HELD), "%s: refused, because %s", name,
+	fail_exit(reply_code_to_string(REPLY_HELD), "%s",
 		  hold.kind ? json_string_value(hold_describe(req->health, hold))
 			    : "a standby was not ready. Try again");
 }
@@ -574,7 +573,7 @@ _Noreturn void fail_with_rejection_reason(const struct request_context *req,
 			reason = "its system disk has failed";
 	}
 	if (code == REPLY_HELD)
-		fail_with_hold(req, c, name);
+		fail_with_hold(req, c);
 	if (code == REPLY_BUSY)
 		fail_with_competing_command(req, c, name);
 	if (code == REPLY_NOT_READY)

@@ -20,6 +20,8 @@
 #include <string.h>
 
 #define COPY_WAIT_US (20 * USEC_PER_SEC)
+/* A standby needs a moment to notice a remedy that has just been applied. */
+#define REMEDY_WAIT_US (5 * USEC_PER_SEC)
 
 static void reject_command(struct api *api, struct varlink_call *call, struct command command,
 			   enum reply_code code)
@@ -226,11 +228,15 @@ static void describe_requester(const struct varlink_call *call, const struct com
 		utf8_format(ret + n, EVENT_TEXT_SIZE - n, " (%s)", typed);
 }
 
-static bool awaits_copy(const struct api *api, const struct command *command)
+/* Whether the gate is closed, and may still open for this command (G82). */
+static bool awaits_gate(const struct api *api, const struct pending_command *slot, ha_time now)
 {
-	return !command->force &&
-	       core_find_hold(api->ctx->core, command->kind, command->group, command->target)
-			       .kind == HOLD_COPYING;
+	const struct command *c = &slot->command;
+	struct hold hold = core_find_hold(api->ctx->core, c->kind, c->group, c->target);
+
+	return hold.kind && !c->force &&
+	       ha_time_since(now, slot->held_since) <
+		       (hold.kind == HOLD_COPYING ? COPY_WAIT_US : REMEDY_WAIT_US);
 }
 
 static void post_to_core(struct api *api, struct pending_command *slot)
@@ -239,7 +245,7 @@ static void post_to_core(struct api *api, struct pending_command *slot)
 	char requester[EVENT_TEXT_SIZE];
 
 	describe_requester(slot->call, command, requester);
-	slot->held_until = HA_TIME_ZERO;
+	slot->held_since = HA_TIME_ZERO;
 	command->submitted = true;
 	command->from = command_concerns_group(command) ? find_node_running_group(api->ctx, command)
 							: NODE_NONE;
@@ -272,9 +278,8 @@ void command_submit(struct api *api, struct varlink_call *call, struct command c
 				"too many commands are in progress on this node. Try again later");
 		return;
 	}
-	*slot = (struct pending_command){command, call, ++api->last_token,
-					 ha_time_add(clock_boottime(), COPY_WAIT_US)};
-	if (awaits_copy(api, &command))
+	*slot = (struct pending_command){command, call, ++api->last_token, clock_boottime()};
+	if (awaits_gate(api, slot, slot->held_since))
 		return;
 	post_to_core(api, slot);
 	api->ctx->run_iteration(api->ctx);
@@ -284,11 +289,11 @@ void command_release_held(struct api *api, ha_time now)
 {
 	for (struct pending_command *e = api->pending_commands;
 	     e < api->pending_commands + COMMANDS_MAX; e++) {
-		if (!e->held_until.us)
+		if (!e->held_since.us)
 			continue;
 		if (!e->call)
 			*e = (struct pending_command){0};
-		else if (ha_time_reached(e->held_until, now) || !awaits_copy(api, &e->command))
+		else if (!awaits_gate(api, e, now))
 			post_to_core(api, e);
 	}
 }
