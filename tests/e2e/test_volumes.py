@@ -747,3 +747,34 @@ def test_replication_link_selection(use_cluster):
     c.power_off(owner)
     c.write(peer, 'db', b'two')
     report(f'moved in {took:.1f} s')
+
+
+@pytest.mark.slow
+def test_frozen_file_system_on_a_volume_is_no_failure_under_a_timeout_ratio(use_cluster):
+    c = use_cluster(VolumeCluster())
+    start_cluster(c)
+    c.cli('n3', 'volume', 'create', 'db', '16M', '--wait')
+    owner = c.wait_group('n3', 'db')['current']
+    directory, device = f'{c.dir}/files', '/dev/holdfast/volume/db'
+    c.within(owner, f'mkfs.ext4 -q {device}; mkdir {directory}')
+    for command in (
+        'group add app nodes=n1,n2 accept_split_brain_risk=true',
+        'resource add app data type=volume volume=db',
+        f'resource add app disk type=disk device={device} mount_point={directory} depends=data',
+        f'monitor add write type=disk path={directory} method=write target=disk interval=1s '
+        'timeout=2s',
+    ):
+        c.cli('n1', *command.split(), '--yes')
+    owner = c.wait_group('n3', 'app')['current']
+
+    def count_stops_after_freeze():
+        c.within(owner, f'fsfreeze -f {directory}; sleep 8; fsfreeze -u {directory}; sleep 3')
+        return len(c.events(owner, 'resource-stopping'))
+
+    stops = len(c.events(owner, 'resource-stopping'))
+    c.cli(owner, 'timeouts', 'set', '10', '2m', '--wait')
+    assert count_stops_after_freeze() == stops
+    assert c.copies('n3', 'db') == {'n1': 'in-sync', 'n2': 'in-sync'}
+    # Without the ratio, the same freeze is a failure.
+    c.cli(owner, 'timeouts', 'reset', '--wait')
+    assert count_stops_after_freeze() > stops

@@ -185,6 +185,20 @@ def test_consecutive_moves_keep_nfsv3_locks_without_a_reverse_name():
         survive(move)
 
 
+def test_frozen_file_system_is_no_failure_under_a_timeout_ratio():
+    """The freeze outlasts the unscaled timeout of the server's check."""
+    wait('a healthy cluster', healthy)
+    owner = find_owner()
+    server = guest(owner, 'pidof nfsdcld')
+    guest(
+        owner,
+        f'holdfast timeouts set 10 5m --wait && fsfreeze --freeze {MOUNT_POINT} && sleep 45 && '
+        f'fsfreeze --unfreeze {MOUNT_POINT}',
+    )
+    assert verify(clients) == owner and guest(owner, 'pidof nfsdcld') == server
+    guest(owner, 'holdfast timeouts reset --wait')
+
+
 def test_reloading_the_exports_by_hand_is_harmless():
     survive(reload_exports)
 
