@@ -490,6 +490,9 @@ static void collect_unprotected_data(const struct request_context *req)
 								 .group = r->group,
 								 .node = data->node};
 	}
+	for (uint8_t n = 0; n < req->config->n_nodes; n++)
+		if (*req->shm->followed.node_differences[n])
+			health->node_differences[n] = req->shm->followed.node_differences[n];
 	health->observer_limitation =
 		*req->shm->observer_limitation ? req->shm->observer_limitation : NULL;
 }

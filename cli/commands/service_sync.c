@@ -9,6 +9,7 @@
 #include "cli/text.h"
 #include "include/status.h"
 #include "include/cluster.h"
+#include "include/ipc/follower.h"
 #include "lib/service/risks.h"
 #include "lib/util/delegation.h"
 #include "lib/util/time.h"
@@ -79,15 +80,19 @@ static void find_units(struct survey *v, const char *name)
 	is_group = v->group;
 	field_each (resource, status, "resources") {
 		const char *unit = field_get_string(resource, "provides");
+		const bool is_database = field_equals(resource, "type", "postgres");
 
-		if (!field_equals(resource, "type", "systemd") ||
-		    strcmp(strrchr(unit, '.') ?: "", ".service") != 0 ||
+		if ((!is_database && (!field_equals(resource, "type", "systemd") ||
+				      strcmp(strrchr(unit, '.') ?: "", ".service") != 0)) ||
 		    !(is_group ? field_equals(resource, "group", name)
 			       : !v->group && is_named(status, resource, name)))
 			continue;
 		v->group =
 			field_find_by_name(status, "groups", field_get_string(resource, "group"));
-		(void)json_array_append_new(v->units, json_string(unit));
+		(void)json_array_append_new(
+			v->units, is_database ? json_sprintf("%s" FOLLOWED_DATABASE_SUFFIX,
+							     field_get_string(resource, "name"))
+					      : json_string(unit));
 	}
 	if (!json_array_size(v->units))
 		cli_fail_exit(
@@ -485,7 +490,8 @@ static json_t *copy_files(struct survey *v, FILE *out)
 			continue;
 		text_printf(out, "%s was updated. Its previous files are in %s.\n", node,
 			    field_get_string(result, "backup"));
-		if (field_equals(v->group, "current", node))
+		if (field_equals(v->group, "current", node) &&
+		    !strstr(field_get_string(report, "unit"), FOLLOWED_DATABASE_SUFFIX))
 			text_printf(out, "To use the new files, reload %s on %s, or restart it.\n",
 				    field_get_string(report, "unit"), node);
 		(void)json_array_append_new(backups,

@@ -221,7 +221,7 @@ char *plan_format_config(const struct cluster_plan *plan)
 		out,
 		"# Written by holdfast setup. All keys: holdfast.conf(5). To change it, edit a "
 		"copy and run\n# holdfast config apply COPY\n"
-		"cluster = { name = \"%s\";",
+		"cluster = { name = \"%s\"; share_node_files = true;",
 		plan->cluster);
 	if (*plan->arbiter)
 		confwrite_print(out, " arbiter = \"%s\";", plan->arbiter);

@@ -13,6 +13,10 @@
  * {"resource", "copied"} with a description of what it has copied.
  */
 
+/* These stand in place of a unit's name. The resource of the node's own files is "". */
+#define FOLLOWED_DATABASE_SUFFIX ".database" /* after the name of the resource */
+#define FOLLOWED_NODE		 "holdfast.node"
+
 #define FOLLOWER_MESSAGE_SIZE (128 * 1024)
 
 /* What a node reports about its files of a service, in ascending order of weight. */

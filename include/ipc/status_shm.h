@@ -174,6 +174,7 @@ struct followed_files {
 		uint8_t states[NODES_MAX]; /* enum files_state */
 	} groups[GROUPS_MAX];
 	struct standby_difference reasons[STANDBY_DIFFERENCES_MAX]; /* without a topic */
+	char node_differences[NODES_MAX][EVENT_TEXT_SIZE]; /* of the nodes' own files, or "" */
 };
 
 /* A directory of a node in which a service has stored data that do not move with it (G16d). */

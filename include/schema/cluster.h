@@ -104,6 +104,11 @@ ENTRY(KEY("quarantine", duration), AT(config, timing.quarantine_us), .min = SECO
 ENTRY(KEY("quarantine_max", duration), AT(config, timing.quarantine_max_us), .min = SECONDS(1),
       .max = CONFIG_DURATION_MAX,
       .help = "Length of the longest quarantine.")
+MEMBER(uint8_t shares_node_files)
+ENTRY(KEY("share_node_files", following), AT(config, shares_node_files),
+      .help = "Nodes copy each other's alert program, API server settings and profiles.",
+      MANUAL("They also enable the same units for alerts, the API server, drills and reboots. "
+	     "`setup` sets it. Witnesses take no part."))
 MEMBER(uint64_t planned_grace_us)
 ENTRY(KEY("planned_grace", duration), AT(config, planned_grace_us), .min = SECONDS(1),
       .max = CONFIG_DURATION_MAX, .default_value = "15m",

@@ -26,6 +26,10 @@ MEMBER(bool strict)
 ENTRY(KEY("synchronous_strict", bool), PRIV_AT(postgres_priv, strict), .live = true,
       .default_value = "false",
       .help = "Lets commits wait while no standby can store them.")
+MEMBER(uint8_t following)
+ENTRY(KEY("follow_owner", following), PRIV_AT(postgres_priv, following), .live = true,
+      .help = "Standbys copy pg_hba.conf and pg_ident.conf from the primary, and reload them.",
+      MANUAL("`postgres create` sets it."))
 SHARED(RESOURCE_TIMEOUT_KEYS(SECONDS(15), HOURS(24), "30m"))
 END_TABLE
 /* clang-format on */

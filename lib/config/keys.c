@@ -44,6 +44,7 @@ static const struct config_key file[] = {
 	{.name = NULL},
 };
 
+#include "include/config_systemd.h"
 #include "include/schema/as_table.h"
 #include "include/schema/cluster.h"
 #include "include/schema/quorum_disk.h"

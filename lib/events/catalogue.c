@@ -628,6 +628,12 @@ static const struct event_info catalogue[] = {
 	 "{node} cannot follow the files of group {group}{text}"},
 	{EVENT_FILES_CONFLICT, EVENT_WARNING, "files-conflict", {NULL},
 	 "the standby {node} has files of group {group} that conflict with the owner's{text}"},
+	{EVENT_NODE_FILES_COPIED, EVENT_NOTICE, "node-files-copied", {NULL},
+	 "{node} has copied settings of another node{text}"},
+	{EVENT_NODE_FILES_DIFFER, EVENT_WARNING, "node-files-differ", {NULL},
+	 "{node} is not set up like the other nodes{text}"},
+	{EVENT_NODE_FILES_MATCH, EVENT_INFO, "node-files-match", {NULL},
+	 "{node} is set up like the other nodes again{text}"},
 	{EVENT_UNIT_STOP_REQUESTED, EVENT_WARNING, "unit-stop-requested", {NULL},
 	 "resource {resource} was stopped on {node} with systemctl, and may stay stopped for five "
 	 "minutes{text}"},

@@ -3,6 +3,7 @@
 import pytest
 
 from standby import AS_SHOP, CERTIFICATE, CHECK, DROP_IN, PROFILE, Followers
+from test_service import CLUSTER
 
 pytestmark = [pytest.mark.root, pytest.mark.netns, pytest.mark.slow]
 
@@ -182,7 +183,7 @@ def test_account_gains_nothing(c):
 
     c.run('n2', f'{as_shop} "ln -s /etc/private/key key; rmdir sub; ln -s /etc/private sub"')
     c.wait_problem('standby-conflict', '/srv/site/key was edited on n2')
-    c.run('n1', f'{as_shop} "echo new | tee key >sub/key; touch last"')
+    c.run('n1', f'{as_shop} "echo new | tee key >sub/key; chmod 755 run; touch last"')
     c.wait_for('n2', 'test -e /srv/site/last')
     c.run('n1', f'{SYNC} --replace-newer')
     c.wait_in_step()
@@ -219,3 +220,34 @@ def test_copy_is_no_more_accessible_than_its_original(c):
     c.run('n1', 'chmod 755 /srv/site/closed; touch /srv/site/last')
     c.wait_for('n2', 'test -e /srv/site/last')
     assert c.run('n2', 'stat -c %a /srv/site/closed') == '700\n'
+
+
+def test_nodes_share_their_own_settings(use_cluster):
+    config = CLUSTER.replace('stall_timeout = "1s"', 'share_node_files = true')
+    c = use_cluster(Followers(3)).up().create_cluster(config)
+    c.write('n2', '/etc/holdfast/notify', '#!/bin/sh\necho "$HOLDFAST_STATE" >>/root/alerts\n')
+    c.run('n2', 'chmod 700 /etc/holdfast/notify; systemctl enable --now holdfast-notify')
+    c.run('n1', 'useradd -G holdfast alice; systemctl enable --now holdfast-rest')
+    c.write('n1', PROFILE, 'units = [ "app.service" ];\n')
+    complete = f'systemctl is-active holdfast-notify; systemctl is-active holdfast-rest; cat {PROFILE}'
+    for node in 'n1', 'n2':
+        c.wait_for(node, f'{complete}; stat -c %a /etc/holdfast/notify | grep 700')
+    c.run('n3', 'test ! -e /etc/holdfast/notify')
+    c.wait_problem('node-incomplete', 'n2 is not set up like the others: it lacks the account alice')
+
+    c.run('n2', 'useradd -G holdfast alice')
+    c.run('n1', f'echo wrong >>{PROFILE}')
+    c.wait_problem('node-incomplete', 'the configuration on n1 fails its test')
+    c.run('n2', f'! grep wrong {PROFILE}')
+    c.run('n1', f'sed -i /wrong/d {PROFILE}')
+
+    # A new machine has none of this, and must not take that for a deletion.
+    c.run(
+        'n2',
+        f'''systemctl stop holdfast; systemctl disable --now holdfast-notify holdfast-rest
+        rm -r /var/lib/holdfast/follow /etc/holdfast/notify {PROFILE}; systemctl start holdfast''',
+    )
+    c.wait_for('n2', complete)
+    c.wait_problem('node-incomplete', '')
+    c.run('n2', 'systemctl disable --now holdfast-rest')
+    c.wait_for('n1', 'systemctl is-active holdfast-rest', status=3)

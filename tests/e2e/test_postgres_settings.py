@@ -9,7 +9,7 @@ import pytest
 
 from interruptions import interrupt, journals
 from lib import report
-from postgres_cluster import pair
+from postgres_cluster import Databases, pair
 
 pytestmark = pytest.mark.root
 
@@ -154,8 +154,32 @@ def test_postgres_limits_changed_by_hand(use_cluster):
 
 
 @pytest.mark.slow
+def test_postgres_standby_follows_client_rules(use_cluster):
+    def wait_rule(node, user):
+        path = Path(f'{c.dir}/{node}/etc/{c.version}/main/pg_hba.conf')
+        c.wait(f'the rule for {user} on {node}', lambda: f' {user} ' in path.read_text())
+
+    c = use_cluster(Databases()).set_up()
+    c.add_line('n1', 'pg_hba.conf', 'host postgres early 10.1.0.0/16 scram-sha-256')
+    c.create()
+    wait_rule('n2', 'early')
+    c.cli('n3', 'group', 'move', 'db', 'n2', '--wait')
+    c.add_line('n2', 'pg_hba.conf', 'host postgres later 10.1.0.0/16 scram-sha-256')
+    wait_rule('n1', 'later')
+
+    c.add_line('n1', 'pg_hba.conf', 'host postgres own 10.1.0.0/16 scram-sha-256')
+    c.wait_status_reason('n3', 'pg_hba.conf was edited on n1')
+    c.holdfast('n1', 'service', 'sync', 'db', '--from', 'n1', '--yes')
+    wait_rule('n2', 'own')
+    c.add_line('n2', 'pg_hba.conf', 'hots all all 10.1.0.0/16 reject')
+    c.wait_status_reason('n3', 'the configuration on n2 fails its test')
+    assert 'hots' not in Path(f'{c.dir}/n1/etc/{c.version}/main/pg_hba.conf').read_text()
+
+
+@pytest.mark.slow
 def test_postgres_reports_differences(use_cluster):
     c = use_cluster(pair())
+    c.holdfast('n1', 'set', 'resource:db', 'follow_owner=false', '--yes')
     rule = 'host postgres app 10.1.0.0/16 scram-sha-256'
     c.add_line('n1', 'pg_hba.conf', rule)
     c.ask("ALTER SYSTEM SET work_mem = '9MB'")

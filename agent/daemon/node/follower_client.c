@@ -3,7 +3,6 @@
 
 #include "agent/daemon/node/standby_check.h"
 #include "include/config_systemd.h"
-#include "include/resource_type.h"
 #include "include/status.h"
 #include "lib/util/clock.h"
 #include "lib/util/hash.h"
@@ -75,7 +74,12 @@ void follower_client_apply_event(struct follower_client *client, const struct ev
 			client->all.groups[i].states[event->origin] = FILES_UNREPORTED;
 		/* That daemon may lack our earlier events, so they are repeated. */
 		memset(client->logged, 0, sizeof client->logged);
+		client->must_repeat_node = true;
 	}
+	if (event->id == EVENT_NODE_FILES_DIFFER)
+		memcpy(client->all.node_differences[event->origin], event->text, EVENT_TEXT_SIZE);
+	else if (event->id == EVENT_NODE_FILES_MATCH || event->id == EVENT_AGENT_STARTED)
+		*client->all.node_differences[event->origin] = '\0';
 	while (state != FILES_UNREPORTED && state_events[state] != event->id)
 		state--;
 	if (state == FILES_UNREPORTED || event->group >= config->n_groups)
@@ -95,6 +99,7 @@ void follower_client_reload(struct follower_client *client)
 
 	memset(client->resources, 0, sizeof client->resources);
 	memset(client->logged, 0, sizeof client->logged);
+	client->node.members = 0;
 	client->generation++;
 	for (size_t i = 0; i < GROUPS_MAX; i++) {
 		int group = config_find_group(config, client->all.groups[i].name);
@@ -153,6 +158,37 @@ static void log_group_state(struct follower_client *client, uint16_t group)
 	log_group_event(client->ctx, state_events[worst->state], group, worst->text);
 }
 
+static bool shares_node_files(const struct daemon_context *ctx)
+{
+	return ctx->config->shares_node_files == FOLLOWING_ON &&
+	       !ctx->config->nodes[ctx->self].witness;
+}
+
+static void log_node_state(struct follower_client *client)
+{
+	const char *text = shares_node_files(client->ctx) ? client->node.text : "";
+
+	if (strcmp(client->all.node_differences[client->ctx->self], text) != 0 ||
+	    (*text && client->must_repeat_node))
+		context_log_event(client->ctx,
+				  *text ? EVENT_NODE_FILES_DIFFER : EVENT_NODE_FILES_MATCH, 0, 0,
+				  text);
+	client->must_repeat_node = false;
+}
+
+static void apply_node_report(struct follower_client *client, const json_t *report)
+{
+	const json_int_t state = field_get_int(report, "state");
+	const char *text = field_get_string(report, "text");
+
+	if (json_object_get(report, "copied"))
+		context_log_event(client->ctx, EVENT_NODE_FILES_COPIED, 0, 0,
+				  field_get_string(report, "copied"));
+	else if (state != FILES_PENDING)
+		(void)utf8_sanitize(client->node.text, sizeof client->node.text, text,
+				    strlen(text));
+}
+
 static void apply_report(struct follower_client *client, const json_t *report)
 {
 	const struct config *config = client->ctx->config;
@@ -161,6 +197,8 @@ static void apply_report(struct follower_client *client, const json_t *report)
 	const char *text = field_get_string(report, "text");
 	struct followed_resource *r;
 
+	if (field_equals(report, "resource", ""))
+		apply_node_report(client, report);
 	if (index < 0)
 		return;
 	if (json_object_get(report, "copied"))
@@ -215,6 +253,7 @@ static void on_follower_exit(uint32_t, const struct proc_result *end, void *user
 
 	follower_client_destroy(client);
 	memset(client->resources, 0, sizeof client->resources);
+	client->node.members = 0;
 	if (!end->aborted)
 		report_failure(client, end->text);
 }
@@ -247,22 +286,27 @@ static int start_follower(struct follower_client *client)
 	return 0;
 }
 
-/* If the socket is full, the next update tries again. */
+/* Takes ownership of `context`. If the socket is full, the next update tries again. */
+static bool send_request(const struct follower_client *client, const char *resource,
+			 const char *unit, json_t *context)
+{
+	json_auto_t *request = json_pack("{s:s, s:s, s:i, s:o}", "resource", resource, "unit", unit,
+					 "generation", (int)client->generation, "context", context);
+	_cleanup_free_ char *text = json_dumps(request, JSON_COMPACT);
+
+	return text && send(client->socket, text, strlen(text), MSG_DONTWAIT | MSG_NOSIGNAL) >= 0;
+}
+
 static void send_resource(struct follower_client *client, uint16_t index, node_mask members)
 {
 	const struct resource_config *config = &client->ctx->config->resources[index];
 	const uint8_t owner = standby_check_find_owner(client->ctx, config->group);
 	struct followed_resource *r = &client->resources[index];
-	json_auto_t *request = NULL;
-	_cleanup_free_ char *text = NULL;
+	char subject[SUBJECT_SIZE];
 
-	if (r->members == members && r->owner == owner)
-		return;
-	request = json_pack("{s:s, s:s, s:i, s:o}", "resource", config->name, "unit",
-			    config->type->get_unit(config), "generation", (int)client->generation,
-			    "context", standby_check_describe_resource(client->ctx, index));
-	text = json_dumps(request, JSON_COMPACT);
-	if (!text || send(client->socket, text, strlen(text), MSG_DONTWAIT | MSG_NOSIGNAL) < 0)
+	if ((r->members == members && r->owner == owner) ||
+	    !send_request(client, config->name, standby_check_get_subject(config, subject),
+			  standby_check_describe_resource(client->ctx, index)))
 		return;
 	r->members = members;
 	r->owner = owner;
@@ -272,8 +316,12 @@ void follower_client_update(struct follower_client *client, ha_time now)
 {
 	const struct config *config = client->ctx->config;
 	const node_mask members = standby_check_get_members(client->ctx);
-	bool is_needed = false;
+	bool is_needed = shares_node_files(client->ctx);
 
+	if (is_needed && client->job && client->node.members != members &&
+	    send_request(client, "", FOLLOWED_NODE, standby_check_describe_node(client->ctx)))
+		client->node.members = members;
+	log_node_state(client);
 	for (uint16_t i = 0; i < config->n_resources; i++) {
 		if (!follows_here(client->ctx, i))
 			continue;

@@ -22,6 +22,8 @@ struct followed_resource {
 struct follower_client {
 	struct daemon_context *ctx;
 	struct followed_resource resources[RESOURCES_MAX];
+	struct followed_resource node; /* the node's own files; `state` is unused */
+	bool must_repeat_node;
 	/* The last event of this node for each group. */
 	struct {
 		uint8_t state;

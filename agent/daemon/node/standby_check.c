@@ -81,30 +81,82 @@ static json_t *list_addresses(const struct node_config *node)
 	return addresses;
 }
 
-/* Returns NULL unless the standbys of the resource follow its owner (G16f). */
+static json_t *describe_nodes(const struct daemon_context *ctx, node_mask nodes, bool is_owner)
+{
+	const node_mask members = standby_check_get_members(ctx);
+	json_t *peers = json_array(), *addresses = json_object();
+	unsigned int n;
+
+	node_mask_for_each (n, nodes) {
+		const struct node_config *node = &ctx->config->nodes[n];
+
+		(void)json_object_set_new(addresses, node->name, list_addresses(node));
+		if (n != ctx->self && members & node_bit(n))
+			(void)json_array_append_new(peers, json_string(node->name));
+	}
+	return json_pack("{s:s, s:b, s:o, s:o}", "self", ctx->config->nodes[ctx->self].name,
+			 "is_owner", is_owner, "peers", peers, "addresses", addresses);
+}
+
+static json_t *describe_database(const struct resource_config *r)
+{
+	if (!config_is_postgres(r))
+		return NULL;
+	const struct database_config database = r->type->database(r);
+
+	return json_pack("{s:s, s:s, s:s?}", "user", database.user, "data_directory",
+			 database.data_directory, "config_file", database.config_file);
+}
+
+/* Returns NULL unless the standbys follow the owner (G16f). Commands always can, for a database. */
 static json_t *describe_following(const struct daemon_context *ctx, const struct resource_config *r)
 {
 	const struct group_config *group = &ctx->config->groups[r->group];
-	const node_mask members = standby_check_get_members(ctx);
-	json_t *content, *peers, *addresses;
+	json_t *following, *content;
+	node_mask nodes = 0;
 
-	if (config_get_following(r) != FOLLOWING_ON)
+	if (config_get_following(r) != FOLLOWING_ON && !config_is_postgres(r))
 		return NULL;
+	for (uint8_t i = 0; i < group->n_nodes; i++)
+		nodes |= node_bit(group->nodes[i]);
+	following =
+		describe_nodes(ctx, nodes, standby_check_find_owner(ctx, r->group) == ctx->self);
 	content = json_array();
-	peers = json_array();
-	addresses = json_object();
 	for (char *const *path = systemd_get_content_paths(r); path && *path; path++)
 		(void)json_array_append_new(content, json_string(*path));
-	for (uint8_t i = 0; i < group->n_nodes; i++) {
-		const struct node_config *node = &ctx->config->nodes[group->nodes[i]];
+	(void)json_object_set_new(following, "content_paths", content);
+	(void)json_object_set_new(following, "database", describe_database(r));
+	return following;
+}
 
-		(void)json_object_set_new(addresses, node->name, list_addresses(node));
-		if (group->nodes[i] != ctx->self && members & node_bit(group->nodes[i]))
-			(void)json_array_append_new(peers, json_string(node->name));
-	}
-	return json_pack("{s:s, s:b, s:o, s:o, s:o}", "self", ctx->config->nodes[ctx->self].name,
-			 "is_owner", standby_check_find_owner(ctx, r->group) == ctx->self, "peers",
-			 peers, "addresses", addresses, "content_paths", content);
+json_t *standby_check_describe_node(const struct daemon_context *ctx)
+{
+	const struct config *config = ctx->config;
+	json_t *following, *groups;
+	node_mask nodes = 0;
+
+	if (config->shares_node_files != FOLLOWING_ON || config->nodes[ctx->self].witness)
+		return json_object();
+	for (uint8_t n = 0; n < config->n_nodes; n++)
+		nodes |= config->nodes[n].witness ? 0 : node_bit(n);
+	following = describe_nodes(ctx, nodes, true);
+	groups = json_array();
+	for (size_t i = 0; i < VARLINK_ACCESS_COUNT_; i++)
+		(void)json_array_append_new(groups, json_string(config->access_group[i]));
+	(void)json_object_set_new(following, "access_groups", groups);
+	return json_pack("{s:s, s:s, s:s, s:s?, s:o}", "socket", config->socket_path,
+			 "run_directory", config->run_directory, "state_directory",
+			 config->state_directory, "key_file", config->key_file, "following",
+			 following);
+}
+
+const char *standby_check_get_subject(const struct resource_config *r,
+				      char ret[static SUBJECT_SIZE])
+{
+	if (!config_is_postgres(r))
+		return get_service_unit(r) ?: "/";
+	(void)snprintf(ret, SUBJECT_SIZE, "%s" FOLLOWED_DATABASE_SUFFIX, r->name);
+	return ret;
 }
 
 json_t *standby_check_describe_resource(const struct daemon_context *ctx, uint16_t index)
@@ -152,8 +204,13 @@ json_t *standby_check_describe_resource(const struct daemon_context *ctx, uint16
 
 json_t *standby_check_describe_unit(const struct daemon_context *ctx, const char *unit)
 {
+	char subject[SUBJECT_SIZE];
+
+	if (strcmp(unit, FOLLOWED_NODE) == 0)
+		return standby_check_describe_node(ctx);
 	for (uint16_t i = 0; i < ctx->config->n_resources; i++)
-		if (strcmp(get_service_unit(&ctx->config->resources[i]) ?: "/", unit) == 0)
+		if (strcmp(standby_check_get_subject(&ctx->config->resources[i], subject), unit) ==
+		    0)
 			return standby_check_describe_resource(ctx, i);
 	return json_object();
 }

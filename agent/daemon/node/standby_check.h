@@ -55,6 +55,12 @@ const char *standby_check_get_failure(const struct standby_check *check, uint16_
  */
 json_t *standby_check_describe_unit(const struct daemon_context *ctx, const char *unit);
 json_t *standby_check_describe_resource(const struct daemon_context *ctx, uint16_t index);
+/* Likewise for the node's own files (G16f). It is empty if this node does not share them. */
+json_t *standby_check_describe_node(const struct daemon_context *ctx);
+#define SUBJECT_SIZE (NAME_SIZE + sizeof FOLLOWED_DATABASE_SUFFIX)
+/* Returns the name under which the steps know a resource, or "/" if they do not. */
+const char *standby_check_get_subject(const struct resource_config *r,
+				      char ret[static SUBJECT_SIZE]);
 /* Returns the node on which the group is online, or NODE_NONE. */
 uint8_t standby_check_find_owner(const struct daemon_context *ctx, uint16_t group);
 /* Returns the members of the installed view, and this node. */

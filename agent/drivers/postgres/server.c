@@ -4,6 +4,7 @@
 #include "agent/drivers/postgres/files.h"
 #include "agent/drivers/postgres/slots.h"
 #include "agent/drivers/postgres/unlogged.h"
+#include "include/ipc/postgres_rules.h"
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
 
@@ -25,8 +26,6 @@
 #define ESCALATE_US (5 * USEC_PER_SEC)
 /* The beginning of the title that a child of the postmaster sets when it knows its task. */
 #define TITLE_PREFIX "postgres: "
-#define BLOCK_BEGIN  "# Holdfast writes the next lines\n"
-#define BLOCK_END    "# End of the lines of Holdfast\n"
 /*
  * Overrides the administrator's value in postgresql.auto.conf. ALTER SYSTEM drops comments but
  * keeps this form, so the unusual value identifies the line.
@@ -590,22 +589,25 @@ bool pg_server_poll_exit(struct pg_server *server)
 
 char *pg_server_replace_hba_block(const char *text, const char *lines)
 {
-	const char *begin = strstr(text, BLOCK_BEGIN),
-		   *end = begin ? strstr(begin, BLOCK_END) : NULL;
+	const char *begin = strstr(text, POSTGRES_HBA_BEGIN),
+		   *end = begin ? strstr(begin, POSTGRES_HBA_END) : NULL;
 	char *ret;
 
-	if (asprintf(&ret, BLOCK_BEGIN "%s" BLOCK_END "%.*s%s", lines,
-		     end ? (int)(begin - text) : 0, text, end ? end + strlen(BLOCK_END) : text) < 0)
+	if (asprintf(&ret, POSTGRES_HBA_BEGIN "%s" POSTGRES_HBA_END "%.*s%s", lines,
+		     end ? (int)(begin - text) : 0, text,
+		     end ? end + strlen(POSTGRES_HBA_END) : text) < 0)
 		return NULL;
 	return ret;
 }
 
 bool pg_server_remove_hba_block(char *text)
 {
-	char *begin = strstr(text, BLOCK_BEGIN), *end = begin ? strstr(begin, BLOCK_END) : NULL;
+	char *begin = strstr(text, POSTGRES_HBA_BEGIN),
+	     *end = begin ? strstr(begin, POSTGRES_HBA_END) : NULL;
 
 	if (end)
-		memmove(begin, end + strlen(BLOCK_END), strlen(end) - strlen(BLOCK_END) + 1);
+		memmove(begin, end + strlen(POSTGRES_HBA_END),
+			strlen(end) - strlen(POSTGRES_HBA_END) + 1);
 	return end;
 }
 

@@ -1015,6 +1015,12 @@ static void check_observed_writes(const struct health_input *input, struct healt
 
 	for (uint8_t i = 0; i < input->n_unprotected; i++)
 		check_unprotected_directory(input, &input->unprotected[i], report);
+	for (uint8_t n = 0; n < input->n_nodes; n++)
+		if (input->node_differences[n] && input->nodes[n].member)
+			health_add(report, PROBLEM_NODE_INCOMPLETE, input->nodes[n].name,
+				   "node %s is not set up like the others: %s\n"
+				   "Add what it lacks, or make that file equal on the nodes",
+				   input->nodes[n].name, input->node_differences[n]);
 	if (input->observer_limitation)
 		health_add(report, PROBLEM_WRITES_UNOBSERVED, self,
 			   "%s may not notice data that its services store outside their groups' "

@@ -356,6 +356,7 @@ struct health_input {
 	uint8_t n_volumes;
 	/* Why this node may not see what its services write (G16d), or NULL. */
 	const char *observer_limitation;
+	const char *node_differences[NODES_MAX]; /* What each node lacks (G16f), or NULL. */
 	uint8_t n_unprotected;
 	struct health_unprotected_data unprotected[HEALTH_UNPROTECTED_MAX];
 	uint16_t n_filling;

@@ -5,6 +5,7 @@
  */
 #include "agent/operations/postgres/postgres.h"
 
+#include "agent/operations/capabilities.h"
 #include "include/config_editor.h"
 #include "include/ipc/postgres.h"
 #include "lib/util/parse.h"
@@ -356,14 +357,17 @@ static json_t *describe_resources(const struct creation *c)
 	if (getrandom(&id, sizeof id, 0) < 0)
 		operation_refuse(c->op, OPERATION_FAILED, "Error",
 				 "cannot generate random numbers");
+	const bool follows = capabilities_of_all_nodes(c->op).follows_owner;
 	/* clang-format off */
-	return json_pack("[{s:s, s:s, s:s, s:s*, s:o*, s:s*, s:o*, s:i}, {s:s, s:s+, s:s, s:s}]",
+	return json_pack("[{s:s, s:s, s:s, s:s*, s:o*, s:s*, s:o*, s:o*, s:i},"
+			 " {s:s, s:s+, s:s, s:s}]",
 			 "type", "postgres", "name", c->name,
 			 "data_directory", field_get_string(c->primary, "data_directory"),
 			 "config_file", *file ? file : NULL,
 			 "port", port != POSTGRES_DEFAULT_PORT ? json_integer(port) : NULL,
 			 "user", strcmp(c->user, "postgres") != 0 ? c->user : NULL,
 			 "synchronous_strict", is_strict ? json_true() : NULL,
+			 "follow_owner", follows ? json_true() : NULL,
 			 "id", (int)(id % 1000000000U),
 			 "type", "fip", "name", c->name, "-ip", "address", c->address,
 			 "depends", c->name);

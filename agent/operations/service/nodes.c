@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* `holdfast service add`: inspects the nodes, and leaves the service's start to Holdfast alone. */
 #include "agent/operations/service/service.h"
+#include "agent/operations/capabilities.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -65,29 +66,13 @@ void service_resolve_units(struct service *s, json_t *names)
 	s->unit = s->resolved.main;
 }
 
-/* A node that is down may have any version. A witness without the key reads no configuration. */
 void service_choose_identity(struct service *s)
 {
-	const json_t *status = s->op->status, *node;
-	bool all_follow = true;
+	const struct capabilities all = capabilities_of_all_nodes(s->op);
 	uint64_t id;
 
-	field_each (node, status, "nodes") {
-		const char *name = field_get_string(node, "name");
-		struct capabilities can = {};
-
-		if (field_get_bool(node, "keyless"))
-			continue;
-		if (!field_equals(node, "status", "Offline"))
-			can = message_decode(
-				capabilities,
-				service_try_step(s, name, "", "describe-version", NULL));
-		if (!can.records_services)
-			return;
-		all_follow &= can.follows_owner;
-	}
-	s->request.follow_owner = all_follow;
-	if (getrandom(&id, sizeof id, 0) == sizeof id)
+	s->request.follow_owner = all.follows_owner;
+	if (all.records_services && getrandom(&id, sizeof id, 0) == sizeof id)
 		s->request.service_id = message_format("%016" PRIx64, id);
 }
 

@@ -41,6 +41,8 @@ json_t *profile_parse(const char *text, char ret_errmsg[static PROFILE_ERRMSG_SI
 json_t *profile_load(const char *unit, bool by_name);
 /* Likewise, for a short-lived process. All fields are empty if there is no profile. */
 struct profile profile_find(const char *unit, bool by_name);
+/* Returns whether all of the administrator's profiles can be parsed. */
+bool profile_are_all_valid(void);
 
 /* ---- unit.c ---- */
 

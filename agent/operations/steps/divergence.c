@@ -126,6 +126,27 @@ static enum verdict judge_versions(const struct comparison *c, struct divergence
 			       : "was changed on both nodes");
 }
 
+/* For the node's own files, the other node fetches a later version itself. */
+static enum verdict judge_between_peers(const struct comparison *c, struct divergence *d)
+{
+	const char *package = node_files_find_missing_package(d->ours.path);
+	enum verdict verdict;
+
+	if (version_includes(d->ours.version, d->theirs.version))
+		return VERDICT_IGNORE;
+	if (package)
+		return d->theirs.type == ENTRY_LINK
+			       ? explain(d, VERDICT_HELD,
+					 message_format("needs the package %s", package))
+			       : VERDICT_IGNORE;
+	verdict = judge_host_names(c, d);
+	if (verdict == VERDICT_COPY)
+		verdict = judge_versions(c, d);
+	/* Each node may have its own certificate. */
+	return d->theirs.flags & RECORD_REFERENCED && verdict != VERDICT_COPY ? VERDICT_IGNORE
+									      : verdict;
+}
+
 static enum verdict judge(const struct comparison *c, struct divergence *d)
 {
 	enum verdict verdict;
@@ -133,6 +154,8 @@ static enum verdict judge(const struct comparison *c, struct divergence *d)
 	/* A directory above the files may have those of other software, so it is only created. */
 	if (is_left_out(c, d) || d->theirs.flags & RECORD_ANCESTOR)
 		return VERDICT_IGNORE;
+	if (c->s->following.access_groups)
+		return judge_between_peers(c, d);
 	verdict = judge_missing_trees(c, d);
 	if (verdict == VERDICT_COPY)
 		verdict = judge_host_names(c, d);
@@ -172,6 +195,15 @@ static struct record make_absent(const char *path, uint64_t flags)
 	return record;
 }
 
+/* Two nodes that follow each other must agree on one of their versions. */
+static bool should_adopt(const struct comparison *c, const struct record *ours,
+			 const struct record *theirs)
+{
+	return strcmp(ours->version, theirs->version) != 0 &&
+	       (!c->s->following.access_groups ||
+		version_get_newest_time(theirs->version) > version_get_newest_time(ours->version));
+}
+
 static void compare_their_record(struct comparison *c, const struct record *theirs,
 				 struct ledger *adopted)
 {
@@ -189,7 +221,7 @@ static void compare_their_record(struct comparison *c, const struct record *thei
 		/* Other software may use a file that the service does not name here. */
 		if (own || theirs->type != ENTRY_ABSENT)
 			add_pair(c, &ours, theirs);
-	} else if (own && strcmp(own->version, theirs->version) != 0) {
+	} else if (own && should_adopt(c, own, theirs)) {
 		own->version = theirs->version;
 		c->result.has_adopted = true;
 	} else if (!own && theirs->type == ENTRY_ABSENT) {

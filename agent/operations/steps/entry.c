@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Describes files for the comparison, and converts these descriptions for other nodes. */
 #include "agent/operations/steps/standby.h"
+#include "include/ipc/postgres_rules.h"
 #include "lib/util/file.h"
 #include "lib/util/hash.h"
 #include "lib/util/hex.h"
@@ -43,6 +44,19 @@ bool fingerprint_range(int fd, off_t offset, uint64_t size, char ret[static FING
 	sha256_digest(&sha, DIGEST_BYTES, buffer);
 	hex_encode(buffer, DIGEST_BYTES / 2, ret);
 	return true;
+}
+
+void fingerprint_file(const char *name, const struct content *content,
+		      char ret[static FINGERPRINT_SIZE])
+{
+	const char *end =
+		strcmp(name, "pg_hba.conf") == 0 && strncmp(content->data, POSTGRES_HBA_BEGIN,
+							    strlen(POSTGRES_HBA_BEGIN)) == 0
+			? strstr(content->data, POSTGRES_HBA_END)
+			: NULL;
+	const size_t skipped = end ? (size_t)(end - content->data) + strlen(POSTGRES_HBA_END) : 0;
+
+	fingerprint_data(content->data + skipped, content->n - skipped, ret);
 }
 
 void fingerprint_json(const json_t *value, char ret[static FINGERPRINT_SIZE])
@@ -137,7 +151,7 @@ struct entry entry_read(const struct place *place, struct content *ret)
 	fd = place_open_file(place, &st);
 	if (fd < 0 || file_read_all(fd, CONTENT_MAX, &content.data, &content.n) < 0)
 		return (struct entry){0};
-	fingerprint_data(content.data, content.n, text);
+	fingerprint_file(place->name, &content, text);
 	if (content.n == CONTENT_MAX)
 		(void)snprintf(strchr(text, '\0'), 32, "+%jd", (intmax_t)st.st_size);
 	if (ret) {

@@ -63,7 +63,10 @@ json_t *follow_test_configuration(const struct standby *s, const json_t *input)
 	if (!field_equals(input, "configuration", digests.configuration))
 		return json_object();
 	manifest_collect(s, &manifest);
-	result = rehearse_test_conclusively(s, &manifest);
+	if (standby_is_unit(s))
+		result = rehearse_test_conclusively(s, &manifest);
+	else
+		result = s->following.database ? client_rules_test(s) : node_files_test(&manifest);
 	/* The verdict must be about the very files that the standby has fetched. */
 	return scan_is_configuration_current(s, &ledger) ? json_pack("{s:i}", "result", result)
 							 : json_object();
@@ -76,7 +79,9 @@ static void wake_standbys(struct pass *pass)
 
 	each_string (peer, pass->s->following.peers) {
 		target.source = peer;
-		json_auto_t *reply = owner_run_step(&target, "announce-files", json_object());
+		json_auto_t *reply = owner_run_step(
+			&target, "announce-files",
+			json_pack("{s:b}", "returns_at_once", !!target.following.access_groups));
 
 		if (!reply || json_object_get(reply, "failure"))
 			raise_state(pass, FILES_PENDING,
@@ -105,8 +110,8 @@ static void want(struct file_list *wanted, const struct divergence *d)
 	file->stamp = d->ours.stamp;
 }
 
-/* Takes ownership of the list's files. Returns whether all of them were copied. */
-static bool run_copy(struct pass *pass, struct file_list *wanted, struct sync_job job)
+/* Returns whether all of the files were copied. */
+static bool run_copy(struct pass *pass, const struct file_list *wanted, struct sync_job job)
 {
 	job.wanted = wanted;
 	job.is_automatic = true;
@@ -119,14 +124,12 @@ static bool run_copy(struct pass *pass, struct file_list *wanted, struct sync_jo
 	/* The next change of such a file starts another pass anyway. */
 	if (job.error && !(job.is_outdated && job.is_partial))
 		raise_state(pass, job.is_outdated ? FILES_PENDING : FILES_BEHIND, job.error);
-	file_list_free(wanted);
-	*wanted = (struct file_list){0};
 	return !job.error && !job.was_undone;
 }
 
 static bool passes_owners_test(struct pass *pass)
 {
-	const char *owner = pass->s->owner;
+	const char *owner = pass->s->source ?: pass->s->owner;
 	json_auto_t *reply =
 		owner_run_step(pass->s, "describe-test",
 			       json_pack("{s:s}", "configuration", pass->theirs.configuration));
@@ -195,7 +198,7 @@ static bool copy_configuration(struct pass *pass, const struct ledger *ours)
 		if (run_copy(pass, &wanted,
 			     (struct sync_job){.may_keep = trial_may_keep_copies,
 					       .userdata = &trial})) {
-			trial_reload_clone(pass->s);
+			trial_activate(pass->s, &wanted);
 			return true;
 		}
 		pass->holds_content = true;
@@ -231,6 +234,8 @@ static bool copy_content(struct pass *pass, bool removes)
 			continue;
 		bytes = 0;
 		is_complete &= run_copy(pass, &wanted, job);
+		file_list_free(&wanted);
+		wanted = (struct file_list){0};
 		/* A directory that has failed may be too open for the files of the next batch. */
 		if (pass->has_failed_directory)
 			return false;
@@ -303,6 +308,34 @@ static void follow_owner(struct pass *pass, struct ledger *ours)
 	divergences_free(&pass->all);
 }
 
+/* The node's own files have no owner. Each node takes the later versions from all the others. */
+static void follow_all_peers(struct pass *pass)
+{
+	const struct standby *s = pass->s;
+	const struct ledger before = ledger_load(scan_get_path(s, s->state_directory, "ledger"));
+	struct ledger ours = scan_refresh(s);
+	struct ledger_digests digests[2];
+	struct standby source = *s;
+	const char *peer;
+
+	ledger_compute_digests(&before, &digests[0]);
+	ledger_compute_digests(&ours, &digests[1]);
+	if (strcmp(digests[0].all, digests[1].all) != 0)
+		wake_standbys(pass);
+	pass->s = &source;
+	each_string (peer, s->following.peers) {
+		source.source = peer;
+		json_auto_t *needs = owner_run_step(&source, "describe-needs", json_object());
+		const char *unmet = node_files_find_unmet_needs(needs);
+
+		if (*unmet)
+			raise_state(pass, FILES_BEHIND, message_format("it lacks %s", unmet));
+		ours = ledger_load(scan_get_path(s, s->state_directory, "ledger"));
+		follow_owner(pass, &ours);
+	}
+	pass->s = s;
+}
+
 /* The first ledger must have a package's files as its scripts leave them. */
 static bool awaits_installation(const struct standby *s)
 {
@@ -317,22 +350,28 @@ json_t *follow_run_pass(const struct standby *s, const json_t *)
 {
 	struct pass pass = {.s = s, .state = FILES_IN_STEP};
 	struct ledger ours;
+	json_auto_t *rules = s->following.database ? client_rules_list(s) : NULL;
 
+	sync_remove_old_backups(s);
+	/* A base backup may be filling the directory. */
+	if (rules && !json_array_size(rules))
+		return json_pack("{s:i, s:b}", "state", FILES_IN_STEP, "needs_polling", true);
 	/* Files that arrive before their package would make its installation ask questions. */
-	if (strcmp(unit_get_string(s->unit, UNIT_INTERFACE, "LoadState"), "not-found") == 0 &&
+	if (standby_is_unit(s) &&
+	    strcmp(unit_get_string(s->unit, UNIT_INTERFACE, "LoadState"), "not-found") == 0 &&
 	    access(scan_get_path(s, s->state_directory, "ledger"), F_OK) < 0) {
 		raise_state(&pass, FILES_BEHIND, message_format("it lacks %s", s->unit));
 	} else if (awaits_installation(s)) {
 		raise_state(&pass, FILES_PENDING, "packages are being installed");
+	} else if (s->following.access_groups) {
+		follow_all_peers(&pass);
+	} else if (s->following.is_owner) {
+		(void)scan_refresh(s);
+		scan_unlock();
+		wake_standbys(&pass);
 	} else {
 		ours = scan_refresh(s);
-		sync_remove_old_backups(s);
-		if (s->following.is_owner) {
-			scan_unlock();
-			wake_standbys(&pass);
-		} else {
-			follow_owner(&pass, &ours);
-		}
+		follow_owner(&pass, &ours);
 	}
 	return describe_result(&pass);
 }

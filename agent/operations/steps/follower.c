@@ -88,6 +88,8 @@ static _Noreturn void run_pass(const struct followed *f, int output)
 		_exit(EX_OSERR);
 	watch_begin(follower.inotify);
 	result = standby_run_step(f->unit, "follow", f->request);
+	if (!json_object_size(result)) /* The node has no systemd. */
+		(void)json_object_set_new(result, "state", json_integer(FILES_IN_STEP));
 	watch_describe(result);
 	_exit(step_reply(result));
 }

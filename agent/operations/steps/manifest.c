@@ -356,7 +356,7 @@ static void add_path(struct collection *c, const char *path, enum origin origin)
 	follow_entry(c, &p, &entry, origin, place_add_writers(p.writer, &st) == ROOT_ONLY);
 	if (!content.data || origin > INCLUDED || place_add_writers(p.writer, &st) != ROOT_ONLY)
 		return;
-	if (c->s->following.self)
+	if (c->s->following.self && standby_is_unit(c->s))
 		find_served_directories(content.data, c->manifest->served);
 	manifest_find_references(content.data, enqueue_reference, c);
 }
@@ -509,43 +509,63 @@ static void enqueue_tree(struct collection *c, const char *pattern)
 	}
 }
 
-void manifest_collect(const struct standby *s, struct manifest *ret)
+static void enqueue_service(struct collection *c)
 {
+	const struct standby *s = c->s;
 	const char *source = unit_get_string(s->unit, UNIT_INTERFACE, "SourcePath");
 	const char *file =
 		*source ? source : unit_get_string(s->unit, UNIT_INTERFACE, "FragmentPath");
-	_cleanup_free_ struct visit *queue = check_alloc(calloc(VISITS_MAX, sizeof *queue));
 	json_auto_t *command = unit_list_start_words(s->unit);
 	bool guess = !s->profile.configuration;
-	struct collection c = {.s = s, .manifest = ret, .queue = queue};
 	char program[PATH_MAX], script[PATH_MAX];
 	const char *pattern;
 
-	*ret = (struct manifest){.packages = check_alloc(json_object()), .served = json_array()};
 	for (char **path = s->compared_paths; path && *path; path++)
-		enqueue_tree(&c, *path);
-	c.n_added = c.n_visits;
+		enqueue_tree(c, *path);
+	c->n_added = c->n_visits;
 	each_string (pattern, s->profile.configuration)
-		enqueue_tree(&c, pattern);
+		enqueue_tree(c, pattern);
 	if (guess)
-		enqueue_namesakes(&c);
-	enqueue_unit_files(&c, file);
+		enqueue_namesakes(c);
+	enqueue_unit_files(c, file);
 	find_program(strings_get(command, 0), program);
-	enqueue(&c, program, SINGLE);
+	enqueue(c, program, SINGLE);
 	if (s->following.self && unit_find_script(s->unit, script))
-		enqueue(&c, script, SINGLE);
+		enqueue(c, script, SINGLE);
 	for (size_t i = 1; i < json_array_size(command); i++)
-		enqueue_argument(&c, strings_get(command, i));
+		enqueue_argument(c, strings_get(command, i));
 	if (container_is_engine_unit(s->unit))
-		enqueue_compose_files(&c);
-	add_packages(&c, file, program, guess);
+		enqueue_compose_files(c);
+	add_packages(c, file, program, guess);
+}
+
+static void enqueue_fixed_files(struct collection *c)
+{
+	json_auto_t *patterns =
+		c->s->following.database ? client_rules_list(c->s) : node_files_list();
+	const char *pattern;
+
+	each_string (pattern, patterns)
+		enqueue_matches(c, pattern, SINGLE);
+}
+
+void manifest_collect(const struct standby *s, struct manifest *ret)
+{
+	_cleanup_free_ struct visit *queue = check_alloc(calloc(VISITS_MAX, sizeof *queue));
+	struct collection c = {.s = s, .manifest = ret, .queue = queue};
+
+	*ret = (struct manifest){.packages = check_alloc(json_object()), .served = json_array()};
+	if (standby_is_unit(s))
+		enqueue_service(&c);
+	else
+		enqueue_fixed_files(&c);
 	for (size_t i = 0; !ret->truncated && i < c.n_visits; i++)
 		add_path(&c, queue[i].path, queue[i].origin);
 	while (c.n_visits)
 		free(queue[--c.n_visits].path);
 	if (ret->truncated)
 		ret->writer = MANY_WRITERS;
-	else
+	else if (standby_is_unit(s))
 		generated_mark_files(s, &ret->files);
 }
 

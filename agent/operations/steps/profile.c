@@ -274,3 +274,25 @@ struct profile profile_find(const char *unit, bool by_name)
 
 	return message_decode(profile, values ? message_keep(values) : NULL);
 }
+
+bool profile_are_all_valid(void)
+{
+	_cleanup_(globfree) glob_t files = {0};
+	char errmsg[PROFILE_ERRMSG_SIZE];
+
+	(void)glob(LOCAL_PROFILES "/*.conf", 0, NULL, &files);
+	for (size_t i = 0; i < files.gl_pathc; i++) {
+		_cleanup_free_ char *text = NULL;
+		json_auto_t *profile = NULL;
+		size_t n;
+
+		if (file_load(files.gl_pathv[i], PROFILE_SIZE_MAX + 1, &text, &n, NULL) < 0 ||
+		    n > PROFILE_SIZE_MAX)
+			return false;
+		(void)conftext_normalize(text, n);
+		profile = profile_parse(text, errmsg);
+		if (!profile)
+			return false;
+	}
+	return true;
+}

@@ -69,15 +69,17 @@ static bool is_as_installed(const struct standby *s, const struct record *record
 	const bool is_content = record->flags & RECORD_CONTENT;
 	struct statx file, tree;
 
-	if (record->flags & RECORD_GENERATED || record->type == ENTRY_DIRECTORY)
+	/* The driver rewrites pg_hba.conf, and a standby's database begins as the primary's copy. */
+	if (record->flags & RECORD_GENERATED || record->type == ENTRY_DIRECTORY ||
+	    s->following.database)
 		return true;
 	if (read_times(s, record->path, &file) < 0 || read_times(s, top, &tree) < 0 ||
 	    !(file.stx_mask & tree.stx_mask & STATX_BTIME))
 		return false;
 	if (!is_content && file.stx_mtime.tv_sec + INSTALLATION_S < file.stx_btime.tv_sec)
 		return true;
-	return (is_content ? file.stx_ctime : file.stx_mtime).tv_sec <=
-	       tree.stx_btime.tv_sec + INSTALLATION_S;
+	return standby_is_unit(s) && (is_content ? file.stx_ctime : file.stx_mtime).tv_sec <=
+					     tree.stx_btime.tv_sec + INSTALLATION_S;
 }
 
 static void describe_file(const struct standby *s, const char *path, struct record *record)

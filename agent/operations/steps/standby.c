@@ -568,6 +568,10 @@ static struct report make_report(const struct standby *s, bool with_obstacles)
 	json_auto_t *owner = NULL;
 	const char *failure;
 
+	if (!standby_is_unit(s)) {
+		r.compared = compare_ledgers(&r);
+		return r;
+	}
 	manifest_collect(s, &manifest);
 	owner = owner_fetch_description(s, &manifest.files, &r.theirs);
 	failure = manifest.truncated ? "it has too many files" : field_get_string(owner, "failure");
@@ -750,6 +754,8 @@ static json_t *sync_standby(const struct standby *s, const json_t *input)
 			  "with the copies (%s). Correct the files on %s, or copy all that differ",
 			  trial.obstacle, get_source_name(s));
 	}
+	if (s->following.database)
+		client_rules_reload(s);
 	wake_follower(s);
 	return json_pack("{s:s, s:b}", "backup", backup, "standby_changed", true);
 }
@@ -773,6 +779,7 @@ static const struct {
 	{"describe-times", .run = newer_read_times},
 	{"follow", .run = follow_run_pass},
 	{"describe-ledger", .run = exchange_describe_ledger},
+	{"describe-needs", .run = node_files_describe_needs},
 	{"describe-test", .run = follow_test_configuration},
 	{"describe-page", .run = exchange_describe_page, .is_brief = true},
 	{"read-files", .run = transfer_read_files, .is_brief = true},
@@ -826,7 +833,9 @@ static struct following read_following(const json_t *following)
 				  .is_owner = field_get_bool(following, "is_owner"),
 				  .peers = field_get_array(following, "peers"),
 				  .addresses = json_object_get(following, "addresses"),
-				  .content_paths = field_get_array(following, "content_paths")};
+				  .content_paths = field_get_array(following, "content_paths"),
+				  .database = field_get_object(following, "database"),
+				  .access_groups = field_get_array(following, "access_groups")};
 }
 
 json_t *standby_run_step(const char *unit, const char *step, const json_t *parameters)
@@ -837,8 +846,6 @@ json_t *standby_run_step(const char *unit, const char *step, const json_t *param
 
 	if (!json_object_size(context))
 		step_fail("%s is not a resource of the cluster", unit);
-	if (sd_booted() == 0)
-		return json_object();
 	s = (struct standby){.unit = unit,
 			     .following = read_following(field_get_object(context, "following")),
 			     .owner = field_get_string(context, "owner"),
@@ -856,7 +863,9 @@ json_t *standby_run_step(const char *unit, const char *step, const json_t *param
 			     .has_storage = field_get_bool(context, "has_storage"),
 			     .provided = field_get_bool(context, "provided"),
 			     .requested = steps[find_step(step)].requested};
-	if (steps[find_step(step)].is_brief)
+	if (sd_booted() == 0 && !s.following.database)
+		return json_object();
+	if (steps[find_step(step)].is_brief || !standby_is_unit(&s))
 		return steps[find_step(step)].run(&s, input);
 	s.profile = profile_find(unit, false);
 	/* Without a reference, systemd would load a stopped unit again for each query. */

@@ -25,6 +25,8 @@ struct following {
 	const json_t *peers; /* the other nodes of the group that are members */
 	json_t *addresses;   /* for each node of the group, those of its links */
 	const json_t *content_paths;
+	/* At most one is not NULL. They mean that `unit` stands for a database, or for the node. */
+	const json_t *database, *access_groups;
 };
 
 /* What holdfastd knows about the resource of a unit. The lists end with NULL. */
@@ -46,6 +48,11 @@ struct standby {
 	bool provided;	  /* an earlier resource may create what the unit needs (G16a) */
 	bool requested;	  /* by an administrator's command, and not by the daemon's timer */
 };
+
+static inline bool standby_is_unit(const struct standby *s)
+{
+	return !s->following.database && !s->following.access_groups;
+}
 
 /* ---- safe_path.c ---- */
 
@@ -157,6 +164,9 @@ json_t *file_list_to_json(const struct file_list *list);
 
 void fingerprint_data(const void *data, size_t n, char ret[static FINGERPRINT_SIZE]);
 bool fingerprint_range(int fd, off_t offset, uint64_t size, char ret[static FINGERPRINT_SIZE]);
+/* For the content of a file. Leaves out the lines that Holdfast writes on each node. */
+void fingerprint_file(const char *name, const struct content *content,
+		      char ret[static FINGERPRINT_SIZE]);
 /* The order of the keys of objects does not matter. */
 void fingerprint_json(const json_t *value, char ret[static FINGERPRINT_SIZE]);
 
@@ -262,8 +272,8 @@ struct copy_trial trial_begin(const struct standby *s, const struct file_list *w
 bool trial_may_keep_copies(const struct standby *s, void *trial);
 /* Call this after the previous files were restored. */
 void trial_reload_changed_units(const struct copy_trial *trial);
-/* Makes a clone use the copies, if it can do that without a restart. */
-void trial_reload_clone(const struct standby *s);
+/* Makes what runs on this node use the copies. A clone is only reloaded, and only if it can be. */
+void trial_activate(const struct standby *s, const struct file_list *copied);
 
 /* ---- risk.c ---- */
 
@@ -325,6 +335,27 @@ enum test_result { TEST_INCONCLUSIVE, TEST_PASSED, TEST_FAILED };
 /* Runs the test of the configuration on the owner, where only its success is a pass (G16f). */
 enum test_result rehearse_test_conclusively(const struct standby *s,
 					    const struct manifest *manifest);
+
+/* ---- client_rules.c: the files of a replicated PostgreSQL database that standbys follow ---- */
+
+/* Returns the paths, or an empty array while the server has no configuration. */
+json_t *client_rules_list(const struct standby *s);
+enum test_result client_rules_test(const struct standby *s);
+void client_rules_reload(const struct standby *s);
+
+/* ---- node_files.c: the settings of the node itself, outside the cluster's configuration ---- */
+
+/* Returns patterns. */
+json_t *node_files_list(void);
+enum test_result node_files_test(const struct manifest *manifest);
+/* Returns the package that must be installed before this file is copied, or NULL. */
+const char *node_files_find_missing_package(const char *path);
+/* Starts, stops or restarts the units that the copies concern. */
+void node_files_activate(const struct file_list *copied);
+/* The step that lists the programs and accounts on which this node's settings rely. */
+json_t *node_files_describe_needs(const struct standby *s, const json_t *input);
+/* Returns what this node lacks of such a list, as a phrase, or "". */
+const char *node_files_find_unmet_needs(const json_t *needs);
 
 /* ---- sync.c ---- */
 

@@ -253,10 +253,23 @@ static size_t fetch_some_files(const struct standby *s, struct copy *const *pend
 	return done;
 }
 
+static bool has_expected_content(const struct copy *copy)
+{
+	_cleanup_(content_free) struct content content = {0};
+	char fingerprint[FINGERPRINT_SIZE] = "";
+
+	if (strcmp(basename(copy->path), "pg_hba.conf") != 0)
+		(void)fingerprint_range(copy->spool, copy->offset, copy->size, fingerprint);
+	else if (lseek(copy->spool, copy->offset, SEEK_SET) >= 0 &&
+		 file_read_all(copy->spool, MIN(copy->size, CONTENT_MAX), &content.data,
+			       &content.n) >= 0)
+		fingerprint_file(basename(copy->path), &content, fingerprint);
+	return strcmp(copy->entry.content, fingerprint) == 0;
+}
+
 void transfer_fetch(const struct standby *s, struct copy *copies, size_t n)
 {
 	_cleanup_free_ struct copy **pending = check_alloc(calloc(n + 1, sizeof(struct copy *)));
-	char fingerprint[FINGERPRINT_SIZE];
 	size_t n_pending = 0;
 
 	for (size_t i = 0; i < n; i++) {
@@ -271,9 +284,7 @@ void transfer_fetch(const struct standby *s, struct copy *copies, size_t n)
 	for (size_t i = 0; i < n_pending; i++) {
 		struct copy *copy = pending[i];
 
-		if (copy->entry.type == ENTRY_FILE && !copy->error &&
-		    (!fingerprint_range(copy->spool, copy->offset, copy->size, fingerprint) ||
-		     strcmp(copy->entry.content, fingerprint) != 0))
+		if (copy->entry.type == ENTRY_FILE && !copy->error && !has_expected_content(copy))
 			copy_fail_as_outdated(copy);
 	}
 }

@@ -11,6 +11,10 @@ const char *trial_find_obstacle(const struct standby *s)
 	_cleanup_(manifest_free) struct manifest manifest = {0};
 	_cleanup_free_ struct finding *finding = NULL;
 
+	if (s->following.database && client_rules_test(s) == TEST_FAILED)
+		return "its client rules have an error";
+	if (!standby_is_unit(s))
+		return "";
 	manifest_collect(s, &manifest);
 	finding = rehearse_start(s, &manifest);
 	return message_keep_text(finding && finding->kind == FINDING_OBSTACLE ? finding->text : "");
@@ -23,7 +27,8 @@ struct copy_trial trial_begin(const struct standby *s, const struct file_list *w
 	for (size_t i = 0; i < wanted->n; i++)
 		trial.changes_units |= strstr(wanted->files[i]->path, "/systemd/") != NULL;
 	trial.has_passed =
-		strcmp(unit_get_string(s->unit, UNIT_INTERFACE, "LoadState"), "loaded") == 0 &&
+		(!standby_is_unit(s) ||
+		 strcmp(unit_get_string(s->unit, UNIT_INTERFACE, "LoadState"), "loaded") == 0) &&
 		!*trial_find_obstacle(s);
 	return trial;
 }
@@ -44,9 +49,13 @@ bool trial_may_keep_copies(const struct standby *s, void *userdata)
 	return !*trial->obstacle;
 }
 
-void trial_reload_clone(const struct standby *s)
+void trial_activate(const struct standby *s, const struct file_list *copied)
 {
-	if (s->clone && unit_is_running(s->unit))
+	if (s->following.database)
+		client_rules_reload(s);
+	else if (!standby_is_unit(s))
+		node_files_activate(copied);
+	else if (s->clone && unit_is_running(s->unit))
 		(void)sd_bus_call_method(unit_get_bus(), MANAGER_NAME, MANAGER_PATH,
 					 MANAGER_NAME ".Manager", "ReloadUnit", NULL, NULL, "ss",
 					 s->unit, "fail");

@@ -2,6 +2,7 @@
 /* The resource type postgres: a replicated PostgreSQL database (docs/design/postgres.md). */
 #include "lib/config/resource/postgres.h"
 
+#include "include/config_systemd.h"
 #include "lib/util/hash.h"
 
 #include <string.h>

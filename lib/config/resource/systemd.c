@@ -4,7 +4,6 @@
 
 #include "include/resource_type.h"
 #include "lib/config/resource/nfs.h"
-#include "lib/util/parse.h"
 
 #include <fnmatch.h>
 #include <string.h>
@@ -32,35 +31,6 @@ static const struct config_type config_type_directories = {
 	.parse = parse_directory,
 	.print = config_print_string_list,
 	.free = config_free_string_list};
-
-static int parse_following(const struct config_slot *slot, const char *text,
-			   struct config_errmsg *errmsg)
-{
-	const int value = parse_boolean(text);
-
-	if (value < 0)
-		return config_set_errmsg(errmsg, "must be true or false");
-	*(uint8_t *)slot->field = value ? FOLLOWING_ON : FOLLOWING_OFF;
-	return 0;
-}
-
-/* Prints nothing without the key, so that such a configuration keeps its hash. */
-static void print_following(struct config_slot *slot)
-{
-	const uint8_t following = *(const uint8_t *)slot->field;
-	bool value = following == FOLLOWING_ON;
-	void *field = slot->field;
-
-	slot->field = &value;
-	if (following != FOLLOWING_UNSET)
-		config_type_bool.print(slot);
-	slot->field = field;
-}
-
-static const struct config_type config_type_following = {.expect = "true or false",
-							 .kinds = KIND_BOOL,
-							 .parse = parse_following,
-							 .print = print_following};
 
 #include "include/schema/as_table.h"
 #include "include/schema/resource_systemd.h"
@@ -91,20 +61,11 @@ char *const *systemd_get_content_paths(const struct resource_config *r)
 	return ((const struct unit_priv *)r->priv)->content_paths;
 }
 
-enum following config_get_following(const struct resource_config *r)
+enum following systemd_get_following(const struct resource_config *r)
 {
 	if (r->type != &resource_systemd || !is_service_unit(get_unit(r)))
 		return FOLLOWING_OFF;
 	return (enum following)((const struct unit_priv *)r->priv)->following;
-}
-
-bool config_group_is_followed(const struct config *config, uint16_t group)
-{
-	for (uint16_t i = 0; i < config->n_resources; i++)
-		if (config->resources[i].group == group &&
-		    config_get_following(&config->resources[i]) == FOLLOWING_ON)
-			return true;
-	return false;
 }
 
 bool config_is_observed(const struct config *config, uint16_t resource)
