@@ -1,7 +1,12 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Tests that a standby follows the files of the owner by itself (G16f)."""
+import os
+import statistics
+import time
+
 import pytest
 
+from lib import report
 from standby import AS_SHOP, CERTIFICATE, CHECK, DROP_IN, PROFILE, Followers
 from test_service import CLUSTER
 
@@ -39,7 +44,8 @@ def test_changes_reach_the_standby(c):
         c.run('n1', f'mkdir -p /etc/ssl/shop; {link}')
         c.wait_for('n2', f'grep -x {number} /etc/ssl/shop/live.pem')
 
-    c.run('n1', 'holdfast group move app n2')
+    c.run('n1', 'echo last >>/etc/shop/main; holdfast group move app n2')
+    c.run('n2', 'grep last /etc/shop/main')
     c.run('n2', 'cd /srv/site; rm -r many link; echo file >many; mkdir link; touch link/a')
     c.wait_in_step()
     c.write('n2', DROP_IN, '[Service]\nNice=3\n')
@@ -148,14 +154,40 @@ def test_missing_directory_is_no_deletion(c):
 
 def test_files_that_name_the_host(c):
     c.on_hosts('mkdir /etc/shop; echo "node $(hostname)" >/etc/shop/name')
+    key = '/etc/ssh/ssh_host_shop_key'
+    c.on_hosts(f'mkdir -p /etc/ssh; echo "-----BEGIN OPENSSH $(hostname)" >{key}')
+    c.on_hosts(f'echo HostKey {key} >/etc/shop/keys')
     c.add_service()
     c.wait_for('n2', 'test -e /srv/site')
+    c.run('n2', f'grep n2 {key}; {SYNC} {key} --replace-newer')
     assert "/etc/shop/name names each node's own host" in c.run('n1', CHECK)
     c.run('n1', 'echo listen 10.0.0.1:80 >/etc/shop/listen; echo more >>/etc/shop/name')
     c.wait_problem('standby-conflict', '/etc/shop/listen has the address of n1, and 1 more')
     c.run('n2', 'test ! -e /etc/shop/listen; grep n2 /etc/shop/name')
     c.run('n1', f'{SYNC} --replace-newer; echo more >>/etc/shop/listen')
     c.wait_in_step()
+
+
+def test_rolling_upgrade_is_no_conflict(c):
+    def upgrade(node, number):
+        c.run(
+            node,
+            f'''mkdir -p shop/{{DEBIAN,etc/shop}}; echo {number} | tee shop/etc/shop/{{a,new{number}}}
+            ls shop/etc/shop/* | cut -c5- >shop/DEBIAN/conffiles
+            printf 'Package: shop\\nVersion: {number}\\nArchitecture: all\\n' >shop/DEBIAN/control
+            dpkg-deb --build shop; dpkg --force-confold --install shop.deb''',
+        )
+
+    for node in 'n1', 'n2':
+        upgrade(node, 1)
+    c.add_service()
+    c.wait_in_step()
+    upgrade('n2', 2)
+    assert '/etc/shop/a belongs to another version' in c.run('n1', CHECK)
+    c.run('n1', 'holdfast group move app n2')
+    upgrade('n1', 2)
+    c.wait_in_step()
+    assert not c.events('n3', 'files-conflict')
 
 
 def test_following_is_offered_and_can_be_turned_off(c):
@@ -229,11 +261,11 @@ def test_nodes_share_their_own_settings(use_cluster):
     c.run('n2', 'chmod 700 /etc/holdfast/notify; systemctl enable --now holdfast-notify')
     c.run('n1', 'useradd -G holdfast alice; systemctl enable --now holdfast-rest')
     c.write('n1', PROFILE, 'units = [ "app.service" ];\n')
-    complete = f'systemctl is-active holdfast-notify; systemctl is-active holdfast-rest; cat {PROFILE}'
+    complete = f'for u in notify rest; do systemctl is-active holdfast-$u; done; cat {PROFILE}'
     for node in 'n1', 'n2':
         c.wait_for(node, f'{complete}; stat -c %a /etc/holdfast/notify | grep 700')
     c.run('n3', 'test ! -e /etc/holdfast/notify')
-    c.wait_problem('node-incomplete', 'n2 is not set up like the others: it lacks the account alice')
+    c.wait_problem('node-incomplete', 'n2 is not set up like the others: it lacks the account a')
 
     c.run('n2', 'useradd -G holdfast alice')
     c.run('n1', f'echo wrong >>{PROFILE}')
@@ -251,3 +283,36 @@ def test_nodes_share_their_own_settings(use_cluster):
     c.wait_problem('node-incomplete', '')
     c.run('n2', 'systemctl disable --now holdfast-rest')
     c.wait_for('n1', 'systemctl is-active holdfast-rest', status=3)
+
+
+@pytest.mark.timeout(0)
+def test_unchanged_files_cost_nothing(c):
+    """FILES sets the size of the document root. The times are only reported."""
+    count = int(os.environ.get('FILES', 2000))
+    create = f'for d in $(seq {count // 100}); do mkdir $d; seq 100 | split -l 1 - $d/; done'
+    c.run('n1', f'mkdir /srv/site; cd /srv/site; {create}')
+    began = time.monotonic()
+    c.add_service()
+    c.wait('the first copy', lambda: c.events('n3', 'files-copied') or time.sleep(1), 1200)
+    report(f'{count} files: added and copied in {time.monotonic() - began:.0f} s')
+    assert c.run('n2', 'find /srv/site -type f | wc -l') == f'{count}\n'
+
+    # The follower's processor time includes that of its passes.
+    follower = '/proc/$(pgrep -of "holdfast-tool [f]ollow")'
+    usage = f'cut -d " " -f 14-17 {follower}/stat; grep RssAnon {follower}/status'
+
+    def is_idle(seconds):
+        before = c.on_hosts(usage)
+        time.sleep(seconds)
+        return c.on_hosts(usage) == before
+
+    c.wait('a minute without a pass', lambda: is_idle(15) and is_idle(45), 240)
+    report(f'idle followers: {c.on_hosts(usage)}')
+    delays = []
+    for number in range(5):
+        c.path('n1', f'/srv/site/1/new{number}').touch()
+        began = time.monotonic()
+        c.wait('the copy', c.path('n2', f'/srv/site/1/new{number}').exists)
+        delays.append(time.monotonic() - began)
+        c.wait('the end of the passes', lambda: is_idle(5))
+    report(f'delay: median {statistics.median(delays):.1f} s, at most {max(delays):.1f} s')

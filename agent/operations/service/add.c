@@ -181,6 +181,8 @@ static void print_plan(const struct service *s, struct plan *plan)
 	service_print_reservation(s, out);
 	print_failover(s, out);
 	service_print_data(s, plan);
+	if (s->request.follow_owner && !s->draft.is_protected)
+		plan_add_line(out, "The standbys will copy its configuration and static content.");
 	service_print_limits(s, out);
 	if (s->has_accepted_risks)
 		plan_add_line(out, "A takeover can lose acknowledged writes (--accept-data-loss):");

@@ -4,7 +4,7 @@
  *
  * 1. Files that either node keeps out of the copy are ignored.
  * 2. Nothing follows from a tree that is missing or unmounted on either node.
- * 3. A file that names its host stays as it is.
+ * 3. A file that names its host, or that only its package has changed, stays as it is.
  * 4. If the owner's version lacks an edit of this node, that is a conflict.
  * 5. Otherwise the file is copied, unless more accounts could then access it.
  */
@@ -114,10 +114,21 @@ static enum verdict judge_host_names(const struct comparison *c, struct divergen
 				      c->peer));
 }
 
+/* In a rolling upgrade, each node needs the files that its own version of the package ships. */
+static bool differs_by_package(const struct divergence *d)
+{
+	if (d->theirs.type == ENTRY_ABSENT)
+		return d->ours.flags & RECORD_PACKAGED && *d->ours.version && !*d->theirs.version;
+	return d->ours.flags & d->theirs.flags & RECORD_PACKAGED &&
+	       strcmp(d->ours.content, d->theirs.content) != 0;
+}
+
 static enum verdict judge_versions(const struct comparison *c, struct divergence *d)
 {
 	const char *what = d->ours.type == ENTRY_ABSENT ? "removed" : "edited";
 
+	if (differs_by_package(d))
+		return explain(d, VERDICT_OWN, "belongs to another version of its package");
 	if (version_includes(d->theirs.version, d->ours.version))
 		return VERDICT_COPY;
 	return explain(d, VERDICT_CONFLICT,

@@ -20,7 +20,8 @@ enum record_flag {
 	RECORD_GENERATED = 1 << 5,
 	/* Its tree is missing or its file system is unmounted. The record has its last state. */
 	RECORD_UNAVAILABLE = 1 << 6,
-	RECORD_OPAQUE = 1 << 7, /* The node does not list this name or anything below it. */
+	RECORD_OPAQUE = 1 << 7,	  /* The node does not list this name or anything below it. */
+	RECORD_PACKAGED = 1 << 8, /* The file is as this node's version of its package ships it. */
 };
 
 /* A record of the type ENTRY_ABSENT stands for a deletion. No string is NULL. */
@@ -137,7 +138,7 @@ json_t *exchange_describe_page(const struct standby *s, const json_t *input);
 enum verdict {
 	VERDICT_IGNORE,	  /* The automatic copy does not deal with this path. */
 	VERDICT_COPY,	  /* The owner's state includes all edits of this node. */
-	VERDICT_OWN,	  /* The files differ only in the name or the address of their hosts. */
+	VERDICT_OWN,	  /* The files differ only by their hosts or their packages. */
 	VERDICT_HELD,	  /* A copy would be unsafe. */
 	VERDICT_CONFLICT, /* This node has an edit that the owner lacks. */
 };

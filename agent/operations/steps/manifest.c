@@ -283,6 +283,16 @@ static void follow_entry(struct collection *c, const struct place *p, const stru
 	enqueue(c, path, ANCESTOR);
 }
 
+/* A service may name these files, but they belong to the machine and to its other software. */
+static bool is_machine_file(const char *path)
+{
+	static const char files[] =
+		"/etc/@(ssh/ssh_host_*|host?(name|s)|machine-id|resolv.conf|fstab|localtime|passwd|group|"
+		"?(g)shadow|krb5.keytab|network|holdfast|ssl/certs/ca-certificates.crt|pki/ca-trust)";
+
+	return fnmatch(files, path, FNM_EXTMATCH | FNM_LEADING_DIR) == 0;
+}
+
 static void describe_listing(const struct place *p, const struct stat *st, enum origin origin,
 			     struct file *file)
 {
@@ -347,6 +357,8 @@ static void add_path(struct collection *c, const char *path, enum origin origin)
 	file = file_list_add(&c->manifest->files, p.path);
 	file->entry = entry;
 	describe_listing(&p, &st, origin, file);
+	if (c->s->following.self && standby_is_unit(c->s) && !is_added(c, p.path))
+		file->guessed |= is_machine_file(p.path);
 	file->named = origin != TREE || is_added(c, p.path);
 	/* Clients remember an SSH key, although no file names it. */
 	file->is_pem = is_certificate(p.path, content.data) && !strstr(content.data, "OPENSSH");

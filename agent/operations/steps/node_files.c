@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* The settings of a node that every node needs, but that the cluster's configuration lacks (G16f). */
+/* The settings that every node needs, but that the cluster's configuration lacks (G16f). */
 #include "agent/operations/steps/standby.h"
 
 #include <grp.h>
@@ -72,13 +72,13 @@ static const char *choose_method(const struct unit *unit, const struct file_list
 {
 	const struct file *link = file_list_find(copied, get_link(unit));
 
-	if (link)
-		return link->entry.type == ENTRY_ABSENT ? "StopUnit" : "RestartUnit";
+	if (link && link->entry.type == ENTRY_ABSENT)
+		return "StopUnit";
 	for (size_t i = 0; i < copied->n; i++)
-		if (strstr(copied->files[i]->path, unit->name) ||
+		if (strstr(copied->files[i]->path, message_format("%s.d/", unit->name)) ||
 		    strcmp(copied->files[i]->path, unit->settings ?: "") == 0)
-			return "TryRestartUnit";
-	return NULL;
+			return link ? "RestartUnit" : "TryRestartUnit";
+	return link ? "StartUnit" : NULL;
 }
 
 void node_files_activate(const struct file_list *copied)

@@ -3,9 +3,11 @@
 #include "agent/operations/steps/ledger.h"
 #include "lib/util/clock.h"
 #include "lib/util/file.h"
+#include "lib/util/hex.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <nettle/md5.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -14,6 +16,7 @@
 #define DELETION_KEPT_US (90 * 24 * 3600 * USEC_PER_SEC)
 /* A package's script writes its files at most this long after it has created their directory. */
 #define INSTALLATION_S 120
+#define STATUS_MAX     ((size_t)64 << 20)
 
 struct scan {
 	const struct standby *s;
@@ -69,7 +72,7 @@ static bool is_as_installed(const struct standby *s, const struct record *record
 	const bool is_content = record->flags & RECORD_CONTENT;
 	struct statx file, tree;
 
-	/* The driver rewrites pg_hba.conf, and a standby's database begins as the primary's copy. */
+	/* The driver rewrites pg_hba.conf, and a standby begins as a copy of the primary. */
 	if (record->flags & RECORD_GENERATED || record->type == ENTRY_DIRECTORY ||
 	    s->following.database)
 		return true;
@@ -80,6 +83,24 @@ static bool is_as_installed(const struct standby *s, const struct record *record
 		return true;
 	return standby_is_unit(s) && (is_content ? file.stx_ctime : file.stx_mtime).tv_sec <=
 					     tree.stx_btime.tv_sec + INSTALLATION_S;
+}
+
+/* dpkg records the MD5 digest of each configuration file that it has installed. */
+static bool is_packaged(const char *path, const struct content *content)
+{
+	static char *status;
+	uint8_t digest[MD5_DIGEST_SIZE];
+	char text[2 * MD5_DIGEST_SIZE + 1];
+	struct md5_ctx md5;
+	size_t n;
+
+	if (!status && file_load("/var/lib/dpkg/status", STATUS_MAX, &status, &n, NULL) < 0)
+		status = check_alloc(strdup(""));
+	md5_init(&md5);
+	md5_update(&md5, content->n, (const uint8_t *)content->data);
+	md5_digest(&md5, sizeof digest, digest);
+	hex_encode(digest, sizeof digest, text);
+	return strstr(status, message_format("\n %s %s", path, text));
 }
 
 static void describe_file(const struct standby *s, const char *path, struct record *record)
@@ -110,6 +131,8 @@ static void describe_file(const struct standby *s, const char *path, struct reco
 	record_set_entry(record, &entry);
 	if (content.data && strlen(content.data) == content.n)
 		host_names_find(s, content.data, record);
+	if (content.data && is_packaged(path, &content))
+		record->flags |= RECORD_PACKAGED;
 }
 
 struct record scan_probe(const struct standby *s, const char *path, bool is_content)
@@ -279,7 +302,7 @@ static void keep_missing(const struct scan *scan, struct record record, struct l
 		record.flags |= RECORD_UNAVAILABLE;
 	} else {
 		record_set_entry(&record, &(struct entry){0});
-		record.flags &= ~(uint64_t)(RECORD_UNAVAILABLE | RECORD_TOP);
+		record.flags &= ~(uint64_t)(RECORD_UNAVAILABLE | RECORD_TOP | RECORD_PACKAGED);
 		record.stamp = record.size = record.names = record.addresses = 0;
 		record.version = get_next_version(scan, &record, record.version);
 	}

@@ -356,7 +356,8 @@ static bool compare_ledgers(struct report *r)
  */
 static void leave_to_follower(struct report *r)
 {
-	bool has_any = false;
+	const char *path = scan_get_path(r->s, r->s->run_directory, "announced");
+	json_auto_t *ids = json_array(), *last = json_load_file(path, 0, NULL);
 
 	for (size_t i = 0; i < r->n; i++) {
 		struct finding *finding = r->findings[i];
@@ -365,9 +366,12 @@ static void leave_to_follower(struct report *r)
 		    finding->kind != FINDING_DIFFERENCE)
 			continue;
 		finding->kind = FINDING_NOTE;
-		has_any = true;
+		strings_append(ids, finding->id);
 	}
-	if (has_any)
+	if (json_equal(ids, last))
+		return;
+	(void)json_dump_file(ids, path, 0);
+	if (json_array_size(ids))
 		json_decref(owner_run_step(r->s, "announce-files",
 					   json_pack("{s:b}", "returns_at_once", true)));
 }

@@ -379,7 +379,7 @@ struct sync_job {
 };
 /* Makes this node's files like the wanted ones. */
 void sync_run(const struct standby *s, struct sync_job *job);
-/* Removes the backups of automatic copies when they are a week old. */
+/* Removes the backups of automatic copies after a week, or a day if space is short. */
 void sync_remove_old_backups(const struct standby *s);
 /* sync_run() for a command: an error fails the step. Returns false if the copy was undone. */
 bool sync_apply(const struct standby *s, const struct file_list *wanted,

@@ -13,13 +13,15 @@
 #include <string.h>
 #include <sys/sendfile.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
 #include <sys/xattr.h>
 #include <time.h>
 
-#define TEMPORARY     ".holdfast-sync~"
-#define AUTOMATIC     "automatic"
-#define BACKUP_KEPT_S (7 * 24 * 3600)
-#define MANY_FILES    32 /* From here on, one sync of the file system is faster. */
+#define TEMPORARY	  ".holdfast-sync~"
+#define AUTOMATIC	  "automatic"
+#define BACKUP_KEPT_S	  (7 * 24 * 3600)
+#define BACKUP_KEPT_MIN_S (24 * 3600)
+#define MANY_FILES	  32 /* From here on, one sync of the file system is faster. */
 
 /* ---- writing ---- */
 
@@ -291,6 +293,15 @@ static int remove_name(const char *path, const struct stat *, int, struct FTW *)
 	return 0;
 }
 
+/* Such backups have earlier versions of the owner's files, and the disk may be needed for more. */
+static time_t get_backup_lifetime_s(const char *backup)
+{
+	struct statvfs fs;
+
+	return statvfs(backup, &fs) == 0 && fs.f_bavail < fs.f_blocks / 10 ? BACKUP_KEPT_MIN_S
+									   : BACKUP_KEPT_S;
+}
+
 void sync_remove_old_backups(const struct standby *s)
 {
 	_cleanup_(globfree) glob_t backups = {0};
@@ -300,7 +311,7 @@ void sync_remove_old_backups(const struct standby *s)
 		   0, NULL, &backups);
 	for (size_t i = 0; i < backups.gl_pathc; i++)
 		if (lstat(backups.gl_pathv[i], &st) == 0 &&
-		    st.st_mtime + BACKUP_KEPT_S < time(NULL))
+		    st.st_mtime + get_backup_lifetime_s(backups.gl_pathv[i]) < time(NULL))
 			(void)nftw(backups.gl_pathv[i], remove_name, 16,
 				   FTW_DEPTH | FTW_PHYS | FTW_MOUNT);
 }
