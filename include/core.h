@@ -1036,7 +1036,6 @@ struct core_group_info {
 	/* The node that is not the owner, but has the only in-sync replica of a volume (U15a). */
 	node_mask last_replica;
 	node_mask stale_on; /* the group's members that lack up-to-date replicas of its data */
-	node_mask start_fails_on; /* Their last start or rehearsal has failed (G16b). */
 	node_mask failed_on;
 	node_mask banned_on; /* nodes that the group's location constraints exclude (M8) */
 	uint8_t unmet_prereq[NODES_MAX]; /* enum unmet_prereq, for the members and this node */

@@ -225,6 +225,8 @@ enum event_id {
 	/* A resource agent reports "running" after a successful stop. */
 	EVENT_MONITOR_UNRELIABLE = 449,
 	/* TCP connections of floating IPs (docs/design/tcp.md) */
+	EVENT_STANDBY_UNCHECKED = 466, /* Its comparison has no result (G16c). */
+	EVENT_STANDBY_CHECKED = 467,
 	EVENT_REHEARSAL_FAILED = 468, /* A start on a standby would fail (G16c). */
 	EVENT_REHEARSAL_PASSED = 469,
 	EVENT_TCP_RESET = 470,	 /* Connections were reset before their address was removed. */
@@ -241,6 +243,9 @@ enum event_id {
 	EVENT_LEAK_ENDED = 481,
 	EVENT_STANDBY_DIFFERS = 482, /* A service's files differ from the owner's (G16c). */
 	EVENT_STANDBY_MATCHES = 483,
+	EVENT_NODE_FILES_COPIED = 484,
+	EVENT_NODE_FILES_DIFFER = 485,
+	EVENT_NODE_FILES_MATCH = 486,
 	EVENT_DATA_UNPROTECTED = 487, /* A service stores data outside its disks (G16d). */
 	EVENT_DATA_UNPROTECTED_ENDED = 488,
 	EVENT_CACHE_ASSUMED = 489,  /* It writes files that only look like a cache or a log. */
@@ -251,9 +256,6 @@ enum event_id {
 	EVENT_FILES_IN_STEP = 494,
 	EVENT_FILES_BEHIND = 495,
 	EVENT_FILES_CONFLICT = 496,
-	EVENT_NODE_FILES_COPIED = 497,
-	EVENT_NODE_FILES_DIFFER = 498,
-	EVENT_NODE_FILES_MATCH = 499,
 	EVENT_UNIT_STOP_REQUESTED = 497, /* A unit was stopped with systemctl (G98a). */
 	EVENT_UNIT_STOP_ENDED = 498,
 	EVENT_UNIT_START_REFUSED = 499, /* The start barrier has refused a start (G39c). */

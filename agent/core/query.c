@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /* Read-only queries for status displays and tests. */
 #include "agent/core/state.h"
-#include "include/predict.h"
 #include "lib/util/hash.h"
 
 #include <string.h>
@@ -421,11 +420,8 @@ void core_get_group_info(const struct core *c, uint16_t group, ha_time now,
 		ret->stale_on = placement_nodes_blocked_by(c, group, GROUP_BLOCK_DATA);
 	ret->failed_on = node_set_where_group_failed(c, group);
 	node_mask_for_each (n, local_hb(c)->installed.members | node_bit(c->self) |
-				       placement_disk_in_use_nodes(c, group)) {
+				       placement_disk_in_use_nodes(c, group))
 		ret->unmet_prereq[n] = c->peers[n].groups[group].unmet_prereq;
-		if (group_last_start_failed(&c->peers[n].groups[group]))
-			ret->start_fails_on |= node_bit(n);
-	}
 	fill_block_reason(c, group, ret);
 	report_wait_for_unresponsive_node(c, record, ret);
 	if (record->target_state == TARGET_ONLINE && holder == NODE_NONE &&

@@ -255,33 +255,21 @@ static bool is_last_failed_resource(const struct request_context *req, uint16_t 
 	return false;
 }
 
-/* Sets `files` and `files_reason` (G16f). */
 static void read_followed_files(const struct followed_files *all, const struct health_group *fact,
 				uint8_t node, struct health_standby *ret)
 {
-	static const enum standby_state states[] = {[FILES_UNREPORTED] = STANDBY_UNKNOWN,
-						    [FILES_IN_STEP] = STANDBY_IN_STEP,
-						    [FILES_PENDING] = STANDBY_COPYING,
-						    [FILES_BEHIND] = STANDBY_BEHIND,
-						    [FILES_CONFLICT] = STANDBY_CONFLICT};
 	const struct followed_group *group = all->groups;
-	uint8_t owners = FILES_IN_STEP;
 
-	ret->files = STANDBY_UNKNOWN;
 	while (strcmp(group->name, fact->name) != 0)
 		if (++group == all->groups + GROUPS_MAX)
 			return;
-	if (fact->current < NODES_MAX)
-		owners = group->states[fact->current];
-	if (group->states[node] <= FILES_CONFLICT)
-		ret->files = states[group->states[node]];
 	/* An owner that cannot list its files leaves all standbys behind. */
-	if (ret->files == STANDBY_IN_STEP && (owners == FILES_PENDING || owners == FILES_BEHIND)) {
-		ret->files = states[owners];
+	if (group->states[node] < FILES_BEHIND && fact->current < NODES_MAX &&
+	    group->states[fact->current] == FILES_BEHIND)
 		node = fact->current;
-	}
-	if (ret->files < STANDBY_BEHIND)
+	if (group->states[node] < FILES_BEHIND)
 		return;
+	ret->has_conflict = group->states[node] == FILES_CONFLICT;
 	ret->files_reason = "its files differ";
 	for (size_t i = 0; i < STANDBY_DIFFERENCES_MAX; i++)
 		if (*all->reasons[i].text && all->reasons[i].node == node &&
@@ -296,25 +284,10 @@ static void collect_standbys(const struct request_context *req, uint16_t g,
 	const bool is_followed = config_group_is_followed(req->config, g);
 	struct config_service service;
 
-	for (uint8_t i = 0; i < group->n_nodes; i++) {
-		const uint8_t n = group->nodes[i];
-		struct health_standby *standby = &fact->standbys[n];
-
-		if (n == fact->current)
-			continue;
-		if (is_followed)
-			read_followed_files(&req->shm->followed, fact, n, standby);
-		standby->state = standby->files;
-		standby->reason = standby->files_reason;
-		if (fact->difference[n] && standby->state < STANDBY_COPYING) {
-			standby->state = STANDBY_DIFFERS;
-			standby->reason = fact->difference[n];
-		}
-		if (fact->start_fails_on & node_bit(n)) {
-			standby->state = STANDBY_CANNOT_START;
-			standby->reason = fact->prereq_text[n] ?: "its last start has failed";
-		}
-	}
+	for (uint8_t i = 0; is_followed && i < group->n_nodes; i++)
+		if (group->nodes[i] != fact->current)
+			read_followed_files(&req->shm->followed, fact, group->nodes[i],
+					    &fact->standbys[group->nodes[i]]);
 	for (size_t cursor = 0;
 	     group->n_nodes > 1 && config_next_service(req->config, &cursor, &service);)
 		if (service.group == g && service.resource != UINT16_MAX &&
@@ -355,6 +328,8 @@ static void collect_group_health(const struct request_context *req, uint16_t g)
 			fact->risk = d->text;
 		else if (d->topic == STANDBY_OBSTACLE)
 			fact->obstacle[d->node] = d->text;
+		else if (d->topic == STANDBY_UNCHECKED)
+			fact->unchecked[d->node] = d->text;
 		else
 			fact->difference[d->node] = d->text;
 	}

@@ -154,6 +154,7 @@ enum standby_topic {
 	STANDBY_DIFFERENCE, /* from the owner (G16c) */
 	STANDBY_RISK,	    /* to acknowledged writes (G16e) */
 	STANDBY_OBSTACLE,   /* to the start (G16c) */
+	STANDBY_UNCHECKED,  /* why the comparison has no result (G16c) */
 	STANDBY_TOPIC_COUNT_,
 };
 

@@ -166,6 +166,7 @@ def test_postgres_standby_follows_client_rules(use_cluster):
     c.cli('n3', 'group', 'move', 'db', 'n2', '--wait')
     c.add_line('n2', 'pg_hba.conf', 'host postgres later 10.1.0.0/16 scram-sha-256')
     wait_rule('n1', 'later')
+    c.holdfast('n1', 'service', 'check', 'db')
 
     c.add_line('n1', 'pg_hba.conf', 'host postgres own 10.1.0.0/16 scram-sha-256')
     c.wait_status_reason('n3', 'pg_hba.conf was edited on n1')

@@ -286,6 +286,8 @@ def test_configuration_of_others_is_not_tested(c):
     # An account's files on the owner cannot switch off the rehearsal.
     c.run('n1', 'cd /etc/shop; truncate -s 4M $(seq 20)')
     assert c.findings('obstacle') and 'too many files' in c.findings('difference')[0]
+    c.wait_problem('standby-unchecked', 'too many files')
+    assert 'too many files' not in c.problems('standby-differs')
 
 
 # Reports what it can reach. The configuration refers to it in words that Holdfast does not know.

@@ -33,6 +33,7 @@ static const struct {
 	[STANDBY_DIFFERENCE] = {"difference", EVENT_STANDBY_DIFFERS, EVENT_STANDBY_MATCHES},
 	[STANDBY_RISK] = {"risk", EVENT_WRITES_AT_RISK, EVENT_WRITES_AT_RISK_ENDED},
 	[STANDBY_OBSTACLE] = {"obstacle", EVENT_REHEARSAL_FAILED, EVENT_REHEARSAL_PASSED},
+	[STANDBY_UNCHECKED] = {"unchecked", EVENT_STANDBY_UNCHECKED, EVENT_STANDBY_CHECKED},
 };
 
 uint8_t standby_check_find_owner(const struct daemon_context *ctx, uint16_t group)
@@ -353,9 +354,9 @@ static void on_check_done(uint32_t, const struct proc_result *end, void *userdat
 		record_result(result, "the rehearsal of its start hangs", NULL);
 	} else if (!reply || json_object_get(reply, "failure")) {
 		/* An old failure must not outlast the means to check it. */
-		(void)snprintf(text, sizeof text, "cannot check it: %s",
-			       reply ? field_get_string(reply, "failure") : end->text);
-		json_auto_t *found = json_pack("{s:o}", "difference", status_string_to_json(text));
+		const char *reason = reply ? field_get_string(reply, "failure") : end->text;
+		json_auto_t *found = json_pack("{s:s, s:o}", "obstacle", "", "unchecked",
+					       status_string_to_json(reason));
 
 		record_result(result, "", found);
 	} else {

@@ -961,12 +961,17 @@ static void check_standby_differences(const struct health_input *input,
 
 		if (!input->nodes[n].member || n == g->current)
 			continue;
-		if (standby->files == STANDBY_CONFLICT)
+		if (g->unchecked[n])
+			health_add(report, PROBLEM_STANDBY_UNCHECKED, g->name,
+				   "the standby %s of group %s cannot be compared: %s\n"
+				   "Check: " HEALTH_COMMAND "service check %s",
+				   node, g->name, g->unchecked[n], g->name);
+		if (standby->has_conflict)
 			health_add(report, PROBLEM_STANDBY_CONFLICT, g->name,
 				   "group %s has a conflict on the standby %s: %s\n"
 				   "To choose a version: " HEALTH_COMMAND "service check %s",
 				   g->name, node, standby->files_reason, g->name);
-		else if (standby->files == STANDBY_BEHIND)
+		else if (standby->files_reason)
 			health_add(report, PROBLEM_STANDBY_BEHIND, g->name,
 				   "the standby %s lacks changes of group %s: %s\n"
 				   "Check: " HEALTH_COMMAND "service check %s",

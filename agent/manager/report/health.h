@@ -177,17 +177,6 @@ struct health_node {
 	bool shared_view;
 };
 
-/* Whether a standby would serve what the owner serves, in ascending order of weight. */
-enum standby_state {
-	STANDBY_IN_STEP, /* No difference is known. */
-	STANDBY_UNKNOWN, /* It follows the owner, but has not reported since its start. */
-	STANDBY_COPYING, /* A copy is in flight, which ends by itself. */
-	STANDBY_DIFFERS, /* in a file, a package or an account that nobody has accepted */
-	STANDBY_BEHIND,	 /* It cannot take a change of the owner. */
-	STANDBY_CONFLICT,
-	STANDBY_CANNOT_START, /* Its rehearsal or its last start has failed. */
-};
-
 struct health_group {
 	/*
 	 * The group's state as the core reports it, except that `failed_on` also includes the nodes
@@ -205,13 +194,10 @@ struct health_group {
 	const char *prereq_text[NODES_MAX];
 	const char *difference[NODES_MAX]; /* How each standby differs from the owner, or NULL. */
 	const char *obstacle[NODES_MAX];   /* Why its rehearsal fails there, or NULL. */
-	/* For each of the group's nodes but `current`. The reason is NULL below STANDBY_DIFFERS. */
+	const char *unchecked[NODES_MAX];  /* Why it cannot be compared, or NULL. */
 	struct health_standby {
-		enum standby_state state;
-		const char *reason;
-		/* The same for the followed files alone, which another finding may hide above. */
-		enum standby_state files;
-		const char *files_reason;
+		const char *files_reason; /* Why it does not follow the owner (G16f), or NULL. */
+		bool has_conflict;
 	} standbys[NODES_MAX];
 	const char *unfollowed; /* A unit of a service that lacks the key follow_owner, or NULL. */
 	const char *risk;	/* A standby's finding about lost writes, or NULL. */

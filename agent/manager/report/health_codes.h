@@ -70,6 +70,7 @@ PROBLEM(NO_RETURN_ROUTE, "no-return-route", "group", HEALTHY, .setting = true, .
 PROBLEM(STANDBY_DIFFERS, "standby-differs", "group", HEALTHY, .setting = true)
 PROBLEM(STANDBY_BEHIND, "standby-behind", "group", DEGRADED, .setting = true)
 PROBLEM(STANDBY_CONFLICT, "standby-conflict", "group", DEGRADED, .setting = true)
+PROBLEM(STANDBY_UNCHECKED, "standby-unchecked", "group", HEALTHY, .setting = true)
 PROBLEM(FILES_UNFOLLOWED, "files-unfollowed", "group", HEALTHY, .setting = true)
 PROBLEM(NODE_INCOMPLETE, "node-incomplete", "node", HEALTHY, .setting = true)
 PROBLEM(REPLICATION_UNVERIFIED, "replication-unverified", "group", DEGRADED)

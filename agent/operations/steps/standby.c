@@ -29,7 +29,8 @@ struct report {
 	size_t n;
 	json_t *accepted;		/* the IDs */
 	struct divergences divergences; /* if the files are followed, and a command asks */
-	bool compared;			/* the owner has answered */
+	const char *unchecked; /* why a node cannot list its files, unless that is accepted */
+	bool compared;	       /* the owner has answered */
 };
 
 /* ---- findings ---- */
@@ -592,6 +593,8 @@ static struct report make_report(const struct standby *s, bool with_obstacles)
 			    finding_new(FINDING_DIFFERENCE, "%s cannot be compared: %s", s->unit,
 					failure),
 			    "failure", json_object_get(owner, "failure"), NULL);
+		if (!r.findings[r.n - 1]->accepted)
+			r.unchecked = message_keep_text(failure);
 	} else {
 		compare_files(&r, &manifest.files);
 		if (s->following.self && s->requested)
@@ -651,10 +654,11 @@ static json_t *summarize_standby(const struct standby *s, const json_t *)
 {
 	_cleanup_(report_free) const struct report r = make_report(s, true);
 
-	return json_pack("{s:b, s:o, s:o, s:o*}", "in_files", differs_in_files(&r), "obstacle",
+	return json_pack("{s:b, s:o, s:o, s:o*, s:o}", "in_files", differs_in_files(&r), "obstacle",
 			 summarize_kind(&r, FINDING_OBSTACLE), "risk",
 			 summarize_kind(&r, FINDING_RISK), "difference",
-			 r.compared ? summarize_kind(&r, FINDING_DIFFERENCE) : NULL);
+			 r.compared && !r.unchecked ? summarize_kind(&r, FINDING_DIFFERENCE) : NULL,
+			 "unchecked", standby_summarize(r.unchecked ?: "", 1));
 }
 
 /* For `service add --accept-data-loss`. */
