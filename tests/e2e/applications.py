@@ -373,7 +373,7 @@ APPLICATIONS = {
     'icinga2': Application(
         '--no-install-recommends icinga2',
         f'{CURL} --insecure https://{FIP}:5665/v1 | grep Unauthorized',
-        data=('/var/lib/icinga2', '/var/spool/icinga2'),
+        data=('/var/lib/icinga2', '/var/lib/nagios', '/var/spool/icinga2'),
         settings=ICINGA,
         server_packages='icinga2-bin icinga2-common',
         units='icinga2',

@@ -114,15 +114,15 @@ static json_t *list_sockets(const char *unit)
 
 /*
  * pam_systemd would move the process of a login out of the unit's cgroup, where it would not be
- * observed, isolated or stopped (G39e). It registers no session of this class. A unit with
- * PAMName= has asked for its session.
+ * observed, isolated or stopped (G39e). It registers no session of this class. For sshd, older
+ * versions replace the class, but logind refuses the seat. A unit with PAMName= wants its session.
  */
 static const char *keep_logins_in_unit(const char *unit)
 {
 	if (!unit_name_has_type(unit, ".service") ||
 	    *unit_get_string(unit, SERVICE_INTERFACE, "PAMName"))
 		return "";
-	return "[Service]\nEnvironment=XDG_SESSION_CLASS=none\n";
+	return "[Service]\nEnvironment=XDG_SESSION_CLASS=none XDG_SEAT=none\n";
 }
 
 /* A failed assertion also fails the units that require this one, which a condition would not. */
