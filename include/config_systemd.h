@@ -2,6 +2,7 @@
 #ifndef HF_INCLUDE_CONFIG_SYSTEMD_H
 #define HF_INCLUDE_CONFIG_SYSTEMD_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct config;
