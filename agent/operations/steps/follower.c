@@ -347,7 +347,7 @@ static void dispatch_event(const struct inotify_event *event, uint64_t now_us)
 
 static void read_events(uint64_t now_us)
 {
-	alignas(struct inotify_event) char buffer[1 << 16];
+	_Alignas(struct inotify_event) char buffer[1 << 16];
 	const ssize_t n = read(follower.inotify, buffer, sizeof buffer);
 
 	for (ssize_t at = 0; at < n;) {
