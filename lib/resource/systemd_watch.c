@@ -40,8 +40,8 @@ struct unit_watch {
 	char failure[24];  /* systemd's result of a failure that is not yet reported, or "" */
 	ha_time failed_at; /* when systemd first signalled `failure` */
 	enum unit_life life;
-	bool is_active; /* The last known ActiveState is "active". */
-	bool has_stop_job; /* Another program's job has stopped the unit, which has not started since. */
+	bool is_active;	    /* The last known ActiveState is "active". */
+	bool has_stop_job;  /* Another program's job has stopped it, and no start has followed. */
 	bool is_stop_taken; /* see systemd_take_stop_job() */
 	struct exit_watch exit;
 };

@@ -434,6 +434,20 @@ static void enqueue_unit_files(struct collection *c, const char *file)
 		enqueue_matches(c, path, SINGLE);
 }
 
+/* A unit often requires the file that its program reads by default, such as /etc/rsyncd.conf. */
+static void enqueue_required_files(struct collection *c)
+{
+	_cleanup_(sd_bus_message_unrefp) sd_bus_message *m =
+		unit_open_array(c->s->unit, UNIT_INTERFACE, "Conditions", "a(sbbsi)");
+	const char *type, *path;
+	int is_negated;
+
+	while (m && sd_bus_message_read(m, "(sbbsi)", &type, NULL, &is_negated, &path, NULL) > 0)
+		if (!is_negated && is_configuration_argument(path) &&
+		    fnmatch("Condition@(PathExists|FileNotEmpty)", type, FNM_EXTMATCH) == 0)
+			enqueue(c, path, SINGLE);
+}
+
 /* Compose reads these files in the working directory without being told. */
 static void enqueue_compose_files(struct collection *c)
 {
@@ -540,6 +554,7 @@ static void enqueue_service(struct collection *c)
 	if (guess)
 		enqueue_namesakes(c);
 	enqueue_unit_files(c, file);
+	enqueue_required_files(c);
 	find_program(strings_get(command, 0), program);
 	enqueue(c, program, SINGLE);
 	if (s->following.self && unit_find_script(s->unit, script))
