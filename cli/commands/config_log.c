@@ -31,6 +31,22 @@ static void merge_version(json_t *log, json_t *version)
 		(void)json_array_set(log, i, version);
 }
 
+/* Each answer costs a node the parsing of all listed versions, so the others are rarely asked. */
+static bool is_complete(const json_t *status, const json_t *reply)
+{
+	const json_t *newest = json_array_get(field_get_array(reply, "versions"), 0), *version;
+
+	field_each (version, reply, "versions")
+		if (field_get_int(version, "version") > 0 &&
+		    (!*field_get_string(version, "author") ||
+		     !field_get_array(version, "differences") ||
+		     field_get_int(version, "previous") + 1 != field_get_int(version, "version")))
+			return false;
+	/* A node stores a version shortly after it has applied it. */
+	return newest && field_get_bool(status, "quorate") &&
+	       field_get_int(newest, "version") == field_get_int(status, "config_generation");
+}
+
 static json_t *ask_for_log(struct cli *cli, uint64_t limit)
 {
 	return call_agent(cli, "GetConfigLog", json_pack("{s:I}", "limit", (json_int_t)limit),
@@ -59,6 +75,8 @@ enum cli_exit cli_config_log(struct cli *cli, const struct cli_args *args)
 	       *version;
 	const json_t *status = call_get_status(cli), *node;
 
+	if (is_complete(status, reply))
+		status = NULL;
 	field_each (node, status, "nodes") {
 		struct cli other = cli_copy_quiet(cli);
 		_cleanup_json_ json_t *theirs = NULL;

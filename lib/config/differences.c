@@ -3,6 +3,7 @@
 #include "lib/config/change.h"
 
 #include <errno.h>
+#include <string.h>
 
 struct report {
 	FILE *out;
@@ -49,8 +50,12 @@ static int print_item_differences(const struct config *from, const struct config
 	_cleanup_values_ struct key_values a = {0}, b = {0}, shown_a = {0}, shown_b = {0};
 
 	if (config_collect_values(from, section, items[0].object, KEYS_ALL, &a) < 0 ||
-	    config_collect_values(to, section, items[1].object, KEYS_ALL, &b) < 0 ||
-	    config_collect_values(from, section, items[0].object, report->shown, &shown_a) < 0 ||
+	    config_collect_values(to, section, items[1].object, KEYS_ALL, &b) < 0)
+		return -ENOMEM;
+	/* Nearly all objects are unchanged, and the comparison by key is slow. */
+	if (a.size == b.size && memcmp(a.text, b.text, a.size) == 0)
+		return 0;
+	if (config_collect_values(from, section, items[0].object, report->shown, &shown_a) < 0 ||
 	    config_collect_values(to, section, items[1].object, report->shown, &shown_b) < 0)
 		return -ENOMEM;
 	for_each_value(name, &a)
