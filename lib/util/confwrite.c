@@ -22,10 +22,12 @@ static void print_escaped(FILE *out, const char *text)
 	}
 }
 
-static void print_formatted(FILE *out, const char *format, va_list args)
+void confwrite_print(FILE *out, const char *format, ...)
 {
 	bool quoted = false;
+	va_list args;
 
+	va_start(args, format);
 	for (const char *at = format; *at; at++) {
 		quoted ^= *at == '"';
 		if (*at != '%')
@@ -37,31 +39,5 @@ static void print_formatted(FILE *out, const char *format, va_list args)
 		else
 			abort();
 	}
-}
-
-void confwrite_print(FILE *out, const char *format, ...)
-{
-	va_list args;
-
-	va_start(args, format);
-	print_formatted(out, format, args);
 	va_end(args);
-}
-
-char *confwrite_format(const char *format, ...)
-{
-	char *text = NULL;
-	size_t size;
-	FILE *out = open_memstream(&text, &size);
-	va_list args;
-
-	if (!out)
-		return NULL;
-	va_start(args, format);
-	print_formatted(out, format, args);
-	va_end(args);
-	if (fclose(out) == 0)
-		return text;
-	free(text);
-	return NULL;
 }

@@ -15,10 +15,5 @@
 
 /* Writes formatted configuration text to `out`. Use ferror() to detect write errors. */
 void confwrite_print(FILE *out, const char *format, ...) __attribute__((format(printf, 2, 3)));
-/*
- * Like confwrite_print(), but returns the text as a string that the caller frees, or NULL if out of
- * memory.
- */
-char *confwrite_format(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 #endif

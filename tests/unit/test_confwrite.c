@@ -26,8 +26,12 @@ TEST(every_byte_is_read_back)
 {
 	for (int c = 1; c < 256; c++) {
 		const char value[] = {(char)c, 'a', (char)c, '\0'};
-		_cleanup_free_ char *text = confwrite_format("key = \"%s\"; n = %u;", value, 7U);
+		_cleanup_free_ char *text = NULL;
+		size_t size;
+		FILE *out = open_memstream(&text, &size);
 
+		confwrite_print(out, "key = \"%s\"; n = %u;", value, 7U);
+		assert_int_equal(fclose(out), 0);
 		assert_setting(text, "key", value);
 		assert_null(strpbrk(text, "\n\033"));
 	}
