@@ -6,6 +6,7 @@
 #include "lib/config/syntax.h"
 #include "lib/util/conftext.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <errno.h>
 #include <stdarg.h>
@@ -124,9 +125,11 @@ splice(char **text, const char *begin, const char *end, const char *format, ...)
 /* Returns the number of spaces with which the first indented line begins, or 0 for a tab. */
 static size_t count_indenting_spaces(const char *text)
 {
-	while ((text = strchr(text, '\n')) && !isblank((unsigned char)text[1]))
-		text++;
-	return text ? strspn(text + 1, " ") : 0;
+	assert(text);
+	for (const char *at = text; *at; at++)
+		if (*at == '\n' && isblank((unsigned char)at[1]))
+			return strspn(at + 1, " ");
+	return 0;
 }
 
 static void indent(FILE *out, int spaces)
