@@ -132,6 +132,23 @@ def test_node_that_was_away(c):
     c.run('n1', 'grep missed /srv/site/a')
 
 
+def test_new_machine_becomes_complete(c):
+    c.on_hosts('useradd --system shop')
+    c.run('n1', 'install -d -o shop /srv/site/own; touch /srv/site/own/a')
+    c.add_service()
+    c.wait_in_step()
+    c.run(
+        'n2',
+        '''systemctl stop holdfast; userdel shop
+        rm -r /var/lib/holdfast/follow /etc/shop /srv/site /etc/systemd/system/app.service*
+        systemctl daemon-reload; systemctl start holdfast''',
+    )
+    c.wait_problem('standby-behind', 'needs an account that does not exist here: shop')
+    c.run('n2', 'useradd --system shop')
+    c.wait_in_step()
+    c.run('n1', 'holdfast group move app n2')
+
+
 def test_missing_directory_is_no_deletion(c):
     c.on_hosts('mkdir -p /srv/site/disk; mount -t tmpfs -o size=4M none /srv/site/disk')
     c.run('n1', 'echo a >/srv/site/a; echo b >/srv/site/disk/b')
@@ -172,7 +189,8 @@ def test_rolling_upgrade_is_no_conflict(c):
     def upgrade(node, number):
         c.run(
             node,
-            f'''mkdir -p shop/{{DEBIAN,etc/shop}}; echo {number} | tee shop/etc/shop/{{a,new{number}}}
+            f'''mkdir -p shop/{{DEBIAN,etc/shop}}
+            echo {number} | tee shop/etc/shop/{{a,new{number}}}
             ls shop/etc/shop/* | cut -c5- >shop/DEBIAN/conffiles
             printf 'Package: shop\\nVersion: {number}\\nArchitecture: all\\n' >shop/DEBIAN/control
             dpkg-deb --build shop; dpkg --force-confold --install shop.deb''',
@@ -197,7 +215,9 @@ def test_following_is_offered_and_can_be_turned_off(c):
     c.wait_for('n2', 'pgrep -f "holdfast-tool [f]ollow"', status=1)
     assert not c.problems('files-unfollowed')
     c.run('n1', 'holdfast unset app follow_owner --yes; echo a >/srv/site/a')
-    c.run('n1', c.problems('files-unfollowed').split('step: ')[1] + ' --yes')
+    problems = c.status('n1')['verdict']['problems']
+    (offer,) = [problem for problem in problems if problem['code'] == 'files-unfollowed']
+    c.run('n1', f'{offer["command"]} --yes')
     c.wait_in_step()
 
 

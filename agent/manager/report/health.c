@@ -976,7 +976,7 @@ static void check_standby_differences(const struct health_input *input,
 				   "the standby %s lacks changes of group %s: %s\n"
 				   "Check: " HEALTH_COMMAND "service check %s",
 				   node, g->name, standby->files_reason, g->name);
-		else if (g->difference[n])
+		if (g->difference[n])
 			health_add_as(report,
 				      g->holds[n] == HOLD_DIFFERS ? HEALTH_DEGRADED
 								  : HEALTH_HEALTHY,
@@ -1097,11 +1097,11 @@ void health_evaluate(const struct health_input *input, struct health_report *ret
 		check_standby_differences(input, &input->groups[g], ret);
 		check_return_route(&input->groups[g], ret);
 		if (input->groups[g].unfollowed)
-			health_add(
-				ret, PROBLEM_FILES_UNFOLLOWED, input->groups[g].name,
-				"the standbys of group %s do not copy its files\n"
-				"To keep them in step: holdfast set resource:%s follow_owner=true",
-				input->groups[g].name, input->groups[g].unfollowed);
+			health_add(ret, PROBLEM_FILES_UNFOLLOWED, input->groups[g].name,
+				   "the standbys of group %s do not copy its files\n"
+				   "To keep them in step: " HEALTH_COMMAND
+				   "set resource:%s follow_owner=true",
+				   input->groups[g].name, input->groups[g].unfollowed);
 		if (input->groups[g].local_data)
 			health_add(ret, PROBLEM_LOCAL_DATA, input->groups[g].name,
 				   "group %s has separate data on each node (local_data)",

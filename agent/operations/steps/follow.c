@@ -346,6 +346,21 @@ static bool awaits_installation(const struct standby *s)
 	       fcntl(fd, F_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
 }
 
+/*
+ * Files that arrive before their package would make its installation ask questions. An
+ * administrator's own unit file is in the owner's ledger, and is copied like any other.
+ */
+static bool lacks_package(const struct standby *s)
+{
+	struct remote_ledger theirs;
+
+	if (strcmp(unit_get_string(s->unit, UNIT_INTERFACE, "LoadState"), "not-found") != 0 ||
+	    access(scan_get_path(s, s->state_directory, "ledger"), F_OK) == 0)
+		return false;
+	return exchange_fetch(s, &(struct ledger){0}, false, &theirs) ||
+	       !ledger_find(&theirs.differing, message_format("/etc/systemd/system/%s", s->unit));
+}
+
 json_t *follow_run_pass(const struct standby *s, const json_t *)
 {
 	struct pass pass = {.s = s, .state = FILES_IN_STEP};
@@ -356,10 +371,7 @@ json_t *follow_run_pass(const struct standby *s, const json_t *)
 	/* A base backup may be filling the directory. */
 	if (rules && !json_array_size(rules))
 		return json_pack("{s:i, s:b}", "state", FILES_IN_STEP, "needs_polling", true);
-	/* Files that arrive before their package would make its installation ask questions. */
-	if (standby_is_unit(s) &&
-	    strcmp(unit_get_string(s->unit, UNIT_INTERFACE, "LoadState"), "not-found") == 0 &&
-	    access(scan_get_path(s, s->state_directory, "ledger"), F_OK) < 0) {
+	if (standby_is_unit(s) && lacks_package(s)) {
 		raise_state(&pass, FILES_BEHIND, message_format("it lacks %s", s->unit));
 	} else if (awaits_installation(s)) {
 		raise_state(&pass, FILES_PENDING, "packages are being installed");

@@ -29,6 +29,7 @@
 #define QUIET_MAX_US (2 * USEC_PER_SEC)
 #define RETRY_US     (2 * USEC_PER_SEC)
 #define GRACE_US     (60 * USEC_PER_SEC)   /* for retries, before the state is FILES_BEHIND */
+#define OVERDUE_US   (120 * USEC_PER_SEC)  /* for one pass, likewise */
 #define RECHECK_US   (30 * USEC_PER_SEC)   /* without watches, or while the files differ */
 #define RESCAN_US    (3600 * USEC_PER_SEC) /* for what inotify misses, such as a new mount */
 /* Files that change all the time must not push the other events out of the log. */
@@ -43,7 +44,7 @@ struct followed {
 	pid_t pid; /* of the pass, or 0 */
 	int output;
 	/* All are 0 if they do not apply. */
-	uint64_t due_us, changed_us, began_us, slow_us, failing_since_us;
+	uint64_t due_us, changed_us, began_us, slow_us, overdue_us, failing_since_us;
 	uint64_t rest_until_us;	  /* Passes take at most a third of the time. */
 	uint64_t events_until_us; /* when the allowance of events is full again */
 };
@@ -159,6 +160,7 @@ static void start_pass(struct followed *f, uint64_t now_us)
 	if (f->pid == 0)
 		run_pass(f, f->output);
 	f->began_us = now_us;
+	f->overdue_us = now_us + OVERDUE_US;
 	f->due_us = f->changed_us = 0;
 }
 
@@ -252,6 +254,7 @@ static void end_pass(struct followed *f, const struct rusage *usage, uint64_t no
 		(uint64_t)(usage->ru_utime.tv_usec + usage->ru_stime.tv_usec);
 
 	f->pid = 0;
+	f->overdue_us = 0;
 	if (!f->request)
 		return;
 	if (!result)
@@ -305,6 +308,14 @@ static uint64_t run_timers(uint64_t now_us)
 		}
 		if (f->slow_us)
 			next_us = MIN(next_us, f->slow_us);
+		/* It may hang, and moves must not be refused while the status is healthy. */
+		if (f->overdue_us && f->overdue_us <= now_us) {
+			f->overdue_us = 0;
+			report_state(f, FILES_BEHIND,
+				     "its comparison or copy has run for two minutes");
+		}
+		if (f->overdue_us)
+			next_us = MIN(next_us, f->overdue_us);
 		if (f->pid || !f->due_us || running == PASSES_MAX)
 			continue;
 		if (due_us <= now_us) {

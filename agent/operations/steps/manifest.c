@@ -286,9 +286,9 @@ static void follow_entry(struct collection *c, const struct place *p, const stru
 /* A service may name these files, but they belong to the machine and to its other software. */
 static bool is_machine_file(const char *path)
 {
-	static const char files[] =
-		"/etc/@(ssh/ssh_host_*|host?(name|s)|machine-id|resolv.conf|fstab|localtime|passwd|group|"
-		"?(g)shadow|krb5.keytab|network|holdfast|ssl/certs/ca-certificates.crt|pki/ca-trust)";
+	static const char files[] = "/etc/@(ssh/ssh_host_*|host?(name|s)|machine-id|resolv.conf|"
+				    "fstab|localtime|passwd|group|?(g)shadow|krb5.keytab|network|"
+				    "holdfast|ssl/certs/ca-certificates.crt|pki/ca-trust)";
 
 	return fnmatch(files, path, FNM_EXTMATCH | FNM_LEADING_DIR) == 0;
 }

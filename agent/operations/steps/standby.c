@@ -728,6 +728,20 @@ static void refuse_copies_into(const struct standby *s, const char *directory,
 	}
 }
 
+static void add_missing_directories(const struct report *r, struct file_list *wanted)
+{
+	for (size_t i = 0; i < r->n; i++) {
+		const struct file *file = r->findings[i]->file;
+
+		for (size_t k = 0;
+		     r->findings[i]->action == ACTION_ADD && file->ancestor && k < wanted->n; k++)
+			if (config_path_is_inside(wanted->files[k]->path, file->path)) {
+				file_list_add(wanted, file->path)->entry = file->entry;
+				break;
+			}
+	}
+}
+
 static json_t *rehearse_files(const struct standby *s, const json_t *)
 {
 	return message_json(rehearsal_report, .obstacle = trial_find_obstacle(s));
@@ -752,6 +766,7 @@ static json_t *sync_standby(const struct standby *s, const json_t *input)
 	if (wanted.n != json_array_size(ids))
 		step_fail("%s. Repeat this command", r.compared ? "the files have changed meanwhile"
 								: "the owner has not answered");
+	add_missing_directories(&r, &wanted);
 	for (size_t i = 0; i < r.n; i++)
 		if (r.findings[i]->exposes && !string_array_contains(ids, r.findings[i]->id))
 			refuse_copies_into(s, r.findings[i]->file->path, &wanted);

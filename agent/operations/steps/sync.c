@@ -442,7 +442,8 @@ void sync_run(const struct standby *s, struct sync_job *job)
 		copies[i].entry = file->entry;
 		copies[i].stamp = file->stamp;
 		if (file->entry.type != ENTRY_ABSENT && !resolve_owners(&file->entry, &st))
-			copy_fail(&copies[i], "has a user or a group that does not exist here", "");
+			copy_fail(&copies[i], "needs an account that does not exist here: ",
+				  message_format("%s:%s", file->entry.user, file->entry.group));
 	}
 	transfer_fetch(s, copies, n);
 	if (!job->is_partial && collect_errors(job, copies))
