@@ -678,7 +678,7 @@ enum reply_code {
 	REPLY_NEEDED_FOR_QUORUM,
 	REPLY_STALE_REPLICA, /* A replica on the target node is not up to date (U5). */
 	REPLY_OLD_VERSION,   /* A node's Holdfast version does not know the request (O9). */
-	REPLY_HELD,	     /* A group would go to a node that is not ready (G82). Never sent. */
+	REPLY_HELD,	     /* A group would go to a node that is not ready (G120). Never sent. */
 	REPLY_CODE_COUNT_
 };
 

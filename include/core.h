@@ -83,7 +83,7 @@ enum core_event_type {
 	CORE_EVENT_CLIENT_LINKS,
 	/* Running resources keep this node from applying the agreed configuration (C2b). */
 	CORE_EVENT_CONFIG_BLOCKED,
-	CORE_EVENT_HOLD, /* A node has become ready for a group, or ceased to be so (G82). */
+	CORE_EVENT_HOLD, /* A node has become ready for a group, or ceased to be so (G120). */
 	CORE_EVENT_TYPE_COUNT_
 };
 
@@ -211,7 +211,7 @@ struct replica_directive {
 	uint64_t required_stamp;
 };
 
-/* Why a planned action must not bring a group to a node, in ascending order of weight (G82). */
+/* Why a planned action must not bring a group to a node, in ascending order of weight (G120). */
 enum hold_kind {
 	HOLD_NONE,
 	HOLD_COPYING,	  /* Changes of the owner are on their way. This ends by itself. */
@@ -1046,7 +1046,7 @@ struct core_group_info {
 	uint8_t storage_access; /* enum storage_access, as of the last CORE_EVENT_STORAGE */
 };
 /*
- * Returns the weightiest reason to hold up a request of that enum request_kind (G82). `group` and
+ * Returns the weightiest reason to hold up a request of that enum request_kind (G120). `group` and
  * `target` are those of the request, and must be valid for it.
  */
 struct hold core_find_hold(const struct core *core, uint8_t kind, uint16_t group, uint8_t target);

@@ -32,7 +32,7 @@ enum stop_risk {
 	RISK_IN_TRANSITION,   /* The group is starting or stopping, and may need the node. */
 	RISK_MAINTENANCE,     /* O8 */
 	RISK_WARNING,	      /* The next owner reports that a start may fail (G16a). */
-	RISK_HELD,	      /* The next owner is not ready (G82). */
+	RISK_HELD,	      /* The next owner is not ready (G120). */
 	RISK_WEAK_ARBITER,    /* The next owner reaches the arbiter less reliably (A22). */
 };
 

@@ -237,7 +237,7 @@ enum switchover_state switchover_check(const struct core *c, uint16_t group, nod
 enum switchover_state switchover_check_colocated(const struct core *c, uint16_t group,
 						 node_mask targets);
 
-/* ---- agent/core/placement/readiness.c: the gate for planned actions (G82) ---- */
+/* ---- agent/core/placement/readiness.c: the gate for planned actions (G120) ---- */
 void readiness_on_report(struct core *c, const struct core_event *event);
 /* Covers the groups that would move with `group`. `target` may be NODE_NONE. */
 struct hold readiness_find_hold(const struct core *c, uint16_t group, uint8_t target);

@@ -418,7 +418,7 @@ struct group {
 	/* This node is cut off from the clients, so the group reports PREREQ_NO_LINK (A24). */
 	bool cut_off;
 	uint8_t client_links;	  /* as of the last CORE_EVENT_CLIENT_LINKS (A28) */
-	uint8_t holds[NODES_MAX]; /* enum hold_kind, as of the last CORE_EVENT_HOLD (G82) */
+	uint8_t holds[NODES_MAX]; /* enum hold_kind, as of the last CORE_EVENT_HOLD (G120) */
 	/* the last request seen in the group's desired-state record */
 	struct request_id last_request;
 	uint8_t cause; /* why `run` last changed, as an enum placement_cause */

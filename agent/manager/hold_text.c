@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
-/* Explains why a planned action is held up, and names the ways forward (G82). */
+/* Explains why a planned action is held up, and names the ways forward (G120). */
 #include "agent/manager/request.h"
 
 static const char *find_unprotected_directory(const struct health_input *input, uint16_t group)

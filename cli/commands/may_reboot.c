@@ -21,7 +21,7 @@ struct reboot_check {
 	struct cli *cli;
 	const char *node;
 	bool holds_lock;  /* The node holds the reboot lock. */
-	bool awaits_copy; /* One of the reasons ends by itself (G82). */
+	bool awaits_copy; /* One of the reasons ends by itself (G120). */
 	json_t *reasons;
 	ha_time deadline;
 };

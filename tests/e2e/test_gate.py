@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Tests that planned actions wait for a standby that is not ready, or are refused (G82)."""
+"""Tests that planned actions wait for a standby that is not ready, or are refused (G120)."""
 import re
 
 import pytest

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-# The gate for planned actions (G82).
+# The gate for planned actions (G120).
 use groups
 
 define $node is held by $kind

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: GPL-3.0-or-later */
 /*
  * The gate for planned actions: a group that serves is not sent to a node that would serve
- * something else, or nothing (G82). The daemon reports what it knows about each standby.
+ * something else, or nothing (G120). The daemon reports what it knows about each standby.
  */
 #include "agent/core/state.h"
 

@@ -77,7 +77,7 @@ static uint64_t rank_node_without_monitors(const struct core *c, uint16_t group,
 /*
  * Returns how suitable `node` is for the group. A lower rank is better. Within one rank, the order
  * of the group's node list decides. A monitor error shares the lowest bit with a lost arbiter, and
- * with a node that is not ready (G82).
+ * with a node that is not ready (G120).
  */
 static uint64_t rank_node(const struct core *c, uint16_t group, unsigned int node)
 {

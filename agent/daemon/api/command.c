@@ -228,7 +228,7 @@ static void describe_requester(const struct varlink_call *call, const struct com
 		utf8_format(ret + n, EVENT_TEXT_SIZE - n, " (%s)", typed);
 }
 
-/* Whether the gate is closed, and may still open for this command (G82). */
+/* Whether the gate is closed, and may still open for this command (G120). */
 static bool awaits_gate(const struct api *api, const struct pending_command *slot, ha_time now)
 {
 	const struct command *c = &slot->command;

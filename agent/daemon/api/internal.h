@@ -71,7 +71,7 @@ void jobs_log_volume_grown(struct api *api, uint32_t id, uint64_t bytes);
 /* ---- agent/daemon/api/command.c, agent/daemon/api/fault_inject.c ---- */
 
 void command_drop_call(struct api *api, const struct varlink_call *call);
-/* Passes to the core the commands that no longer await the gate (G82). */
+/* Passes to the core the commands that no longer await the gate (G120). */
 void command_release_held(struct api *api, ha_time now);
 
 /*

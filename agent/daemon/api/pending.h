@@ -19,7 +19,7 @@ struct pending_command {
 	struct command command;
 	struct varlink_call *call; /* NULL: the client has disconnected */
 	uint64_t token;		   /* 0: the slot is free */
-	ha_time held_since;	   /* It awaits the gate (G82). Zero: the core has the command. */
+	ha_time held_since;	   /* It awaits the gate (G120). Zero: the core has the command. */
 };
 
 /* ---- agent/daemon/api/fault_inject.c ---- */

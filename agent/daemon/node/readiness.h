@@ -3,7 +3,7 @@
 #define HF_AGENT_DAEMON_NODE_READINESS_H
 
 /*
- * Tells the core which standbys are not ready for a planned move (G82). All nodes derive this from
+ * Tells the core which standbys are not ready for a planned move (G120). All nodes derive this from
  * the same events, so heartbeats need not carry it.
  */
 
