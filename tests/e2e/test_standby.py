@@ -147,7 +147,9 @@ def test_script_of_the_command_is_compared(c):
     c.write('n1', '/srv/worker/run', 'exec sleep infinity\n')
     c.install_unit('ExecStart=/bin/sh /srv/worker/run')
     c.run('n1', 'systemctl start app; holdfast service add app --isolate --yes --local-data')
+    c.wait_for('n2', 'test -e /srv/worker/run')
     c.stop_following()
+    c.run('n2', 'rm -r /srv/worker')
     assert '/srv/worker/run is missing' in c.findings()
     assert c.findings('obstacle') == ['app.service: its script /srv/worker/run is missing']
     c.run('n1', f'{SYNC} /srv/worker/run --yes; {CHECK}; holdfast group move app n2')
