@@ -282,18 +282,17 @@ static void collect_standbys(const struct request_context *req, uint16_t g,
 {
 	const struct group_config *group = &req->config->groups[g];
 	const bool is_followed = config_group_is_followed(req->config, g);
-	struct config_service service;
 
 	for (uint8_t i = 0; is_followed && i < group->n_nodes; i++)
 		if (group->nodes[i] != fact->current)
 			read_followed_files(&req->shm->followed, fact, group->nodes[i],
 					    &fact->standbys[group->nodes[i]]);
-	for (size_t cursor = 0;
-	     group->n_nodes > 1 && config_next_service(req->config, &cursor, &service);)
-		if (service.group == g && service.resource != UINT16_MAX &&
-		    config_get_following(&req->config->resources[service.resource]) ==
-			    FOLLOWING_UNSET)
-			fact->unfollowed = req->config->resources[service.resource].name;
+	for (uint16_t i = 0; group->n_nodes > 1 && i < req->config->n_resources; i++) {
+		const struct resource_config *r = &req->config->resources[i];
+
+		if (r->group == g && config_get_following(r) == FOLLOWING_UNSET)
+			fact->unfollowed = r->name;
+	}
 }
 
 static void collect_group_health(const struct request_context *req, uint16_t g)

@@ -212,8 +212,7 @@ static void codec_request_reply(struct codec *c, const struct hb_limits *limits,
 {
 	codec_request_id(c, &reply->id);
 	codec_u8(c, &reply->code);
-	codec_validate(c, wire_is_valid_request_id(&reply->id, limits) &&
-				  reply->code < REPLY_CODE_COUNT_);
+	codec_validate(c, wire_is_valid_request_id(&reply->id, limits) && reply->code < REPLY_HELD);
 }
 
 /* The largest cluster omits this section, which would leave no space for the largest record. */

@@ -50,7 +50,7 @@ def test_security_page_lists_every_step():
     """Field case root-6."""
     source = ''.join(path.read_text() for path in Path(TOP, 'agent/operations/steps').glob('*.c'))
     compared = re.findall(r'strcmp\(step, "([a-z-]+)"\)', source)
-    in_table = re.findall(r'\t\{"([a-z-]+)", [a-z]\w+(?:, true|, false)?\},', source)
+    in_table = re.findall(r'\t\{"([a-z-]+)", (?:\.run = |[a-z]\w+(?:, true|, false)?\},)', source)
     assert sorted(list_documented_steps()) == sorted({*compared, *in_table})
 
 

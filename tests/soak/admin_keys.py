@@ -60,6 +60,7 @@ VALUES = {
         quarantine = "2s"; quarantine_max = "2s"; planned_grace = "3s"; manual_mode = true;
         watchdog = "/dev/emulated/watchdog"; watchdog_timeout = "2s";
         alert_mail = [ "root" ]; alert_snmp = [ "127.0.0.1" ]; alert_snmp_community = "word";
+        share_node_files = true;
         configure_group = "adm"; offered_units = [ "spare@a.service" ];''',
     'agent': '''key_file = "/a/key"; state_directory = "/a/state"; run_directory = "/a/run";
         socket = "/a/socket"; script_directory = "/a/scripts"; power_command = "/usr/bin/true";
@@ -102,6 +103,7 @@ VALUES = {
         guests = "none";''',
     'resources/systemd': f'''{SERVICE} unit = "spare@b.service"; read_only_shares = true;
         compared_paths = [ "/etc/spare" ]; local_directories = [ "/srv/spare" ];
+        follow_owner = false; content_paths = [ "/srv/spare-site" ];
         local_data = true; best_effort_isolation = true;''',
     'resources/ocf': f'''{SERVICE} agent = "soak:other"; parameters = {{ name = "a" }};
         secrets = {{ word = "/etc/holdfast/bmc.secret" }}; promotable = false;

@@ -47,6 +47,11 @@ FAKE(void, core_get_fence_info)
 	*ret = fake_core.fence[target];
 }
 
+FAKE(struct hold, core_find_hold)(const struct core *, uint8_t, uint16_t, uint8_t)
+{
+	return (struct hold){.kind = HOLD_NONE};
+}
+
 FAKE(void, core_get_group_info)
 (const struct core *, uint16_t group, ha_time, struct core_group_info *ret)
 {

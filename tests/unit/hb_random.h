@@ -235,7 +235,7 @@ static inline void rng_requests(struct rng *rng, const struct hb_limits *limits,
 	h->n_replies = most ? limits->n_nodes : (uint8_t)rng_below(rng, limits->n_nodes + 1U);
 	for (unsigned int i = 0; i < h->n_replies; i++) {
 		rng_request_id(rng, limits, &h->replies[i].id);
-		h->replies[i].code = (uint8_t)rng_below(rng, REPLY_CODE_COUNT_);
+		h->replies[i].code = (uint8_t)rng_below(rng, REPLY_HELD);
 	}
 }
 

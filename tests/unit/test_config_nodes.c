@@ -35,22 +35,22 @@ static char *edit(const char *text, typeof(config_editor_add) *editor, json_t *k
 TEST(add_node_appends_to_list)
 {
 	static const struct {
-		const char *before, *after;
+		const char *before, *after, *indent;
 	} cases[] = {
-		{"nodes = ( { name = \"a\"; }", " );\n"},
+		{"nodes = ( { name = \"a\"; }", " );\n", "\t"},
 		{"# nodes = ( {} )\ngroups = ( { nodes = [ \"a\" ]; } );\n"
 		 "nodes: // two\n( { a = \")}\"; },"
 		 "\n  { name = \"b\"; fence = ( { devices = \"x\"; } ); }",
-		 " /* } */ # last\n)\nmore = ( { } );"},
-		{"other_nodes = ( {} ); nodes = ( { s = \"\\\"}\"; }", ")"},
+		 " /* } */ # last\n)\nmore = ( { } );", "  "},
+		{"other_nodes = ( {} ); nodes = ( { s = \"\\\"}\"; }", ")", "\t"},
 	};
 
 	for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
 		_cleanup_free_ char *text = NULL, *next = NULL, *wanted = NULL;
 
 		assert_true(asprintf(&text, "%s%s", cases[i].before, cases[i].after) > 0);
-		assert_true(asprintf(&wanted, "%s,\n\t" N2 "%s", cases[i].before, cases[i].after) >
-			    0);
+		assert_true(asprintf(&wanted, "%s,\n%s" N2 "%s", cases[i].before, cases[i].indent,
+				     cases[i].after) > 0);
 		next = add_node(text);
 		assert_string_equal(next, wanted);
 	}

@@ -287,7 +287,7 @@ static const char *corrupt_header_field(unsigned int i, struct sample *s)
 	CORRUPTION(v->header.request.id = (struct request_id){.number = 1, .node = NODE_NONE});
 	CORRUPTION(v->header.request.kind = REQUEST_GROUP_MOVE,
 		   v->header.request.group = SMALL_LIMITS.n_groups);
-	CORRUPTION(v->header.replies[2].code = REPLY_CODE_COUNT_);
+	CORRUPTION(v->header.replies[2].code = REPLY_HELD);
 	CORRUPTION(v->header.replies[0].id = (struct request_id){.number = 0, .node = 3});
 	CORRUPTION(v->header.n_replies = 4);
 	CORRUPTION(v->first_group = 1);

@@ -416,7 +416,8 @@ TEST(service_is_recorded_only_if_every_node_can_read_the_record)
 	assert_has(run(ADD, OPERATION_OK, ""), "identity");
 	cluster.witness = "'status': 'Online'";
 	assert_has(run(ADD, OPERATION_OK, ""), "identity");
-	cluster.outputs = "{'n3 describe-version': {'failure': 'any text'}}";
+	cluster.outputs =
+		"{'n3 describe-version': {'failure': 'unknown step', 'records_services': null}}";
 	assert_lacks(run(ADD, OPERATION_OK, ""), "identity");
 }
 

@@ -27,7 +27,8 @@ TEST(empty_texts_and_absent_messages_are_not_encoded)
 	json_auto_t *request = message_json(check_request, .address = "a");
 
 	assert_string_equal(format_json(data), "{'runs_as_root': false}");
-	assert_string_equal(format_json(request), "{'address': 'a', 'no_trial': false}");
+	assert_string_equal(format_json(request),
+			    "{'address': 'a', 'last_resort': false, 'no_trial': false}");
 }
 
 TEST(lists_keep_their_items_and_order)
