@@ -234,8 +234,6 @@ ha_time request_next_deadline(const struct core *c);
  * Returns true if any record has changed.
  */
 bool request_set_group_target(struct core *c, uint16_t group, uint8_t target, uint8_t cause);
-/* Returns the node to which a move without a target takes the group, or NODE_NONE. */
-uint8_t request_choose_move_target(const struct core *c, uint16_t group, uint8_t current);
 
 /* ---- agent/core/persist.c: writing the durable state ---- */
 void persist_start_write_if_needed(struct core *c);

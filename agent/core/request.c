@@ -1083,7 +1083,7 @@ static uint8_t handle_group_pause(struct core *c, const struct request *r)
  * favours nodes that are ready, have no monitor error and run no group that this group should
  * avoid.
  */
-uint8_t request_choose_move_target(const struct core *c, uint16_t group, uint8_t current)
+static uint8_t choose_next_move_target(const struct core *c, uint16_t group, uint8_t current)
 {
 	const struct core_group_config *g = &c->cfg.groups[group];
 	uint8_t at = 0, second = NODE_NONE;
@@ -1103,6 +1103,37 @@ uint8_t request_choose_move_target(const struct core *c, uint16_t group, uint8_t
 			second = n;
 	}
 	return second;
+}
+
+static struct hold find_hold_of_leaving_node(const struct core *c, uint8_t node)
+{
+	node_mask others = node_set_staying_without(c, node);
+	struct hold worst = {.kind = HOLD_NONE};
+
+	for (uint16_t g = 0; !node_is_draining(c, node) && g < c->cfg.n_groups; g++) {
+		struct hold hold;
+
+		if (c->desired.groups[g].owner != node)
+			continue;
+		hold = readiness_find_hold(c, g, placement_select_among(c, g, others));
+		if (hold.kind > worst.kind)
+			worst = hold;
+	}
+	return worst;
+}
+
+struct hold core_find_hold(const struct core *c, uint8_t kind, uint16_t group, uint8_t target)
+{
+	if (kind == REQUEST_GROUP_MOVE)
+		return readiness_find_hold(
+			c, group,
+			target != NODE_NONE ? target
+					    : choose_next_move_target(
+						      c, group, c->desired.groups[group].owner));
+	if (kind == REQUEST_NODE_STANDBY || kind == REQUEST_NODE_STOP ||
+	    kind == REQUEST_NODE_SHUTDOWN || kind == REQUEST_NODE_REBOOT)
+		return find_hold_of_leaving_node(c, target);
+	return (struct hold){.kind = HOLD_NONE};
 }
 
 bool request_set_group_target(struct core *c, uint16_t group, uint8_t target, uint8_t cause)
@@ -1165,7 +1196,7 @@ static uint8_t handle_group_move(struct core *c, const struct request *r)
 	if (c->desired.groups[r->group].target_state != TARGET_ONLINE)
 		return REPLY_OFFLINE;
 	if (target == NODE_NONE)
-		target = request_choose_move_target(c, r->group, current);
+		target = choose_next_move_target(c, r->group, current);
 	if (target == NODE_NONE)
 		return REPLY_NO_TARGET;
 	/*

@@ -117,21 +117,6 @@ static int add_key(struct settings_edit *edit, const struct config_assignment *a
 	return r < 0 ? r : settings_check_edit(edit, json_object_set_new(keys, key->name, value));
 }
 
-int settings_check_new_name(struct settings_edit *edit, enum config_section section,
-			    const char *name)
-{
-	if (!name || parse_object_name(name) < 0)
-		return settings_refuse(edit,
-				       "a name must have 1 to %d letters, digits, '_', '-' or '.'",
-				       NAME_SIZE - 1);
-	if (config_find_object(edit->config, section, name) >= 0)
-		return settings_set_error(edit->error, "Exists",
-					  "%s %s exists already. To change it: holdfast set %s:%s",
-					  config_section_to_string(section), name,
-					  config_section_to_string(section), name);
-	return 0;
-}
-
 static int find_group(struct settings_edit *edit, struct config_place *place,
 		      struct config_service *ret_owner)
 {

@@ -3,8 +3,24 @@
 #include "lib/config/settings.h"
 
 #include "include/resource_type.h"
+#include "lib/util/parse.h"
 
 #include <string.h>
+
+int settings_check_new_name(struct settings_edit *edit, enum config_section section,
+			    const char *name)
+{
+	if (!name || parse_object_name(name) < 0)
+		return settings_refuse(edit,
+				       "a name must have 1 to %d letters, digits, '_', '-' or '.'",
+				       NAME_SIZE - 1);
+	if (config_find_object(edit->config, section, name) >= 0)
+		return settings_set_error(edit->error, "Exists",
+					  "%s %s exists already. To change it: holdfast set %s:%s",
+					  config_section_to_string(section), name,
+					  config_section_to_string(section), name);
+	return 0;
+}
 
 /* ---- a service, whose name is in the record of each of its parts ---- */
 

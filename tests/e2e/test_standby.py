@@ -235,7 +235,7 @@ def test_acceptance_outlasts_a_move_but_not_a_change(c):
 
     c.on_hosts('hostname >/etc/shop/name')
     c.wait_problem('standby-differs', '/etc/shop/name differs')
-    c.run('n3', 'holdfast status')
+    c.run('n3', 'holdfast status', status=1)
     c.run('n1', f'{CHECK} --accept --yes; {SYNC} --yes; {CHECK}')
     c.wait_problem('standby-differs', '')
     c.run('n2', 'grep n2 /etc/shop/name; holdfast group move app n2')

@@ -518,7 +518,7 @@ TEST(check_command_is_tried_as_the_user_that_the_profile_names, setup, scratch_r
 	struct check_report found;
 
 	node.output = "";
-	found = application_find_check(UNIT, &profile, &request);
+	found = application_find_check(UNIT, &profile, &request, setting_mentions_port);
 	assert_string_equal(actions, "run as app\n");
 	assert_string_equal(found.check.user, "app");
 }

@@ -39,34 +39,3 @@ struct hold readiness_find_hold(const struct core *c, uint16_t group, uint8_t ta
 	}
 	return worst;
 }
-
-static struct hold find_hold_of_leaving_node(const struct core *c, uint8_t node)
-{
-	node_mask others = node_set_staying_without(c, node);
-	struct hold worst = {.kind = HOLD_NONE};
-
-	for (uint16_t g = 0; !node_is_draining(c, node) && g < c->cfg.n_groups; g++) {
-		struct hold hold;
-
-		if (c->desired.groups[g].owner != node)
-			continue;
-		hold = readiness_find_hold(c, g, placement_select_among(c, g, others));
-		if (hold.kind > worst.kind)
-			worst = hold;
-	}
-	return worst;
-}
-
-struct hold core_find_hold(const struct core *c, uint8_t kind, uint16_t group, uint8_t target)
-{
-	if (kind == REQUEST_GROUP_MOVE)
-		return readiness_find_hold(
-			c, group,
-			target != NODE_NONE ? target
-					    : request_choose_move_target(
-						      c, group, c->desired.groups[group].owner));
-	if (kind == REQUEST_NODE_STANDBY || kind == REQUEST_NODE_STOP ||
-	    kind == REQUEST_NODE_SHUTDOWN || kind == REQUEST_NODE_REBOOT)
-		return find_hold_of_leaving_node(c, target);
-	return (struct hold){.kind = HOLD_NONE};
-}

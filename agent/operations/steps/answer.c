@@ -359,7 +359,7 @@ static void guess_check(struct search *s)
 }
 
 /* A port that the kernel has chosen changes at the next start, which would fail the check. */
-static bool has_fixed_port(const struct listener *l, const char *unit)
+static bool has_fixed_port(const struct listener *l, const char *unit, port_test_fn *is_configured)
 {
 	unsigned long low = EPHEMERAL_PORT_MIN, high = UINT16_MAX;
 	char range[32], *rest;
@@ -368,7 +368,7 @@ static bool has_fixed_port(const struct listener *l, const char *unit)
 		low = strtoul(range, &rest, 10);
 		high = strtoul(rest, NULL, 10);
 	}
-	return l->port < low || l->port > high || setting_mentions_port(unit, l->port);
+	return l->port < low || l->port > high || is_configured(unit, l->port);
 }
 
 /*
@@ -385,7 +385,7 @@ static void prefer_loopback(struct listener *l)
 		address_set_port(&l->target, l->port);
 }
 
-static void try_last_resort(struct search *s, const char *unit)
+static void try_last_resort(struct search *s, const char *unit, port_test_fn *is_configured)
 {
 	struct health_check keys = message_empty(health_check);
 	size_t trials = 0;
@@ -394,7 +394,7 @@ static void try_last_resort(struct search *s, const char *unit)
 	for (size_t i = 0; !s->passed.present && i < s->n; i++) {
 		struct listener l = s->listeners[i];
 
-		if (l.udp || !l.target.ss_family || !has_fixed_port(&l, unit) ||
+		if (l.udp || !l.target.ss_family || !has_fixed_port(&l, unit, is_configured) ||
 		    trials++ >= TRIALS_MAX)
 			continue;
 		/* A server that takes one client at a time would fail while it serves another. */
@@ -469,7 +469,8 @@ bool application_is_listening(const char *unit)
 }
 
 struct check_report application_find_check(const char *unit, const struct profile *profile,
-					   const struct check_request *request)
+					   const struct check_request *request,
+					   port_test_fn *is_configured)
 {
 	struct check_report report = {.error = "", .at_us = (json_int_t)clock_boottime().us};
 	struct search s = {.passed = message_empty(health_check)};
@@ -478,7 +479,7 @@ struct check_report application_find_check(const char *unit, const struct profil
 		s.fip.ss_family = AF_UNSPEC;
 	find_listeners(&s, unit);
 	if (request->last_resort)
-		try_last_resort(&s, unit);
+		try_last_resort(&s, unit, is_configured);
 	else if (!request->no_trial)
 		try_any_check(&s, unit, request->check.present ? &request->check : &profile->check);
 	report.listeners = describe_listeners(&s);

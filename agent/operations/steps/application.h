@@ -182,9 +182,13 @@ json_t *application_settle(const char *unit);
 /* Returns whether a process of the unit listens on a TCP or UDP port. */
 bool application_is_listening(const char *unit);
 
+/* Returns whether the unit's configuration names the port. */
+typedef bool port_test_fn(const char *unit, uint16_t port);
+
 /* Looks for a health check that the unit passes now. */
 struct check_report application_find_check(const char *unit, const struct profile *profile,
-					   const struct check_request *request);
+					   const struct check_request *request,
+					   port_test_fn *is_configured);
 struct listening_socket_list application_list_listeners(const char *unit);
 
 #endif

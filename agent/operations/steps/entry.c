@@ -82,6 +82,18 @@ void account_require_answer(const void *account)
 		step_fail("the directory service has not answered");
 }
 
+json_t *account_describe(const char *name)
+{
+	const struct passwd *account;
+
+	errno = 0;
+	account = getpwnam(name);
+	account_require_answer(account);
+	return account ? json_pack("{s:I, s:I}", "uid", (json_int_t)account->pw_uid, "gid",
+				   (json_int_t)account->pw_gid)
+		       : json_object();
+}
+
 /* Most files of a tree have one owner, and each query may go to a directory service. */
 static void name_owners(const struct stat *st, struct entry *entry)
 {
@@ -352,4 +364,19 @@ void file_list_add_json(struct file_list *list, json_t *files)
 		f->guessed = field_get_bool(listing, "guessed");
 		(void)snprintf(f->mount, sizeof f->mount, "%s", field_get_string(listing, "mount"));
 	}
+}
+
+bool standby_is_below_private_directory(const struct standby *s, const char *path)
+{
+	_cleanup_free_ char *above = check_alloc(strdup(path));
+
+	for (char *slash; (slash = strrchr(above, '/'));) {
+		struct entry entry;
+
+		*slash = '\0';
+		entry = entry_read_path(s, above, NULL);
+		if (strcmp(entry.user, "root") == 0 && !(entry.mode & (S_IXGRP | S_IXOTH)))
+			return true;
+	}
+	return false;
 }

@@ -19,18 +19,6 @@
 
 /* ---- on the owner ---- */
 
-json_t *account_describe(const char *name)
-{
-	const struct passwd *account;
-
-	errno = 0;
-	account = getpwnam(name);
-	account_require_answer(account);
-	return account ? json_pack("{s:I, s:I}", "uid", (json_int_t)account->pw_uid, "gid",
-				   (json_int_t)account->pw_gid)
-		       : json_object();
-}
-
 static void add_account(json_t *accounts, const struct passwd *account)
 {
 	if (account && account->pw_uid != 0 && account->pw_uid != UID_NOBODY &&

@@ -18,8 +18,7 @@
 #include <systemd/sd-daemon.h>
 
 #define REPLY_BYTES  (40 * 1024)
-#define TIMES_BYTES  100 /* what newer_mark_findings() adds to a finding */
-#define ACCEPTED_MAX 4096
+#define TIMES_BYTES  100  /* what newer_mark_findings() adds to a finding */
 #define FINDINGS_MAX 5000 /* The follower copies the rest of a large tree. */
 
 struct report {
@@ -35,19 +34,6 @@ struct report {
 
 /* ---- findings ---- */
 
-static const char *get_accepted_path(const struct standby *s, char ret[static PATH_MAX])
-{
-	(void)snprintf(ret, PATH_MAX, "%s/accepted-%s", s->state_directory, s->unit);
-	return ret;
-}
-
-static json_t *load_accepted(const struct standby *s)
-{
-	char path[PATH_MAX];
-
-	return json_load_file(get_accepted_path(s, path), 0, NULL) ?: check_alloc(json_array());
-}
-
 static void wake_follower(const struct standby *s)
 {
 	json_auto_t *input = json_pack("{s:b}", "returns_at_once", true);
@@ -58,71 +44,16 @@ static void wake_follower(const struct standby *s)
 
 static json_t *accept_findings(const struct standby *s, const json_t *input)
 {
-	json_auto_t *accepted = load_accepted(s);
-	_cleanup_free_ char *text = NULL;
-	char path[PATH_MAX];
-	const json_t *id;
-	int r;
-
-	field_each (id, input, "ids")
-		if (json_is_string(id) && !string_array_contains(accepted, json_string_value(id)))
-			(void)json_array_append_new(accepted, json_deep_copy(id));
-	while (json_array_size(accepted) > ACCEPTED_MAX)
-		(void)json_array_remove(accepted, 0);
-	text = check_alloc(json_dumps(accepted, JSON_COMPACT));
-	/* The IDs are derived from the files' contents, so only root may read them. */
-	(void)close(open(get_accepted_path(s, path), O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
-	r = file_write_atomic(path, text, strlen(text), NULL);
-	if (r < 0)
-		step_fail("cannot write %s: %s", path, strerror(-r));
+	findings_accept(s, input);
 	wake_follower(s);
 	return json_pack("{s:b}", "standby_changed", true);
-}
-
-struct finding *finding_new(enum finding_kind kind, const char *format, ...)
-{
-	struct finding *finding = check_alloc(calloc(1, sizeof *finding));
-	va_list args;
-
-	finding->kind = kind;
-	va_start(args, format);
-	(void)vsnprintf(finding->text, sizeof finding->text, format, args);
-	va_end(args);
-	return finding;
-}
-
-/* `subject` says what was compared, without naming a node. */
-static void make_finding_id(const char *subject, const json_t *ours, const json_t *theirs,
-			    char ret[static FINGERPRINT_SIZE])
-{
-	char states[2][FINGERPRINT_SIZE];
-	json_auto_t *all = NULL;
-	bool swap;
-
-	fingerprint_json(ours, states[0]);
-	fingerprint_json(theirs, states[1]);
-	swap = strcmp(states[0], states[1]) > 0;
-	all = json_pack("[o, s, s]", status_string_to_json(subject), states[swap], states[!swap]);
-	fingerprint_json(all, ret);
-}
-
-bool standby_is_accepted(const struct standby *s, const char *path, const struct entry *ours,
-			 const struct entry *theirs)
-{
-	static json_t *accepted;
-	json_auto_t *our_state = entry_to_json(ours), *their_state = entry_to_json(theirs);
-	char id[FINGERPRINT_SIZE];
-
-	accepted = accepted ?: load_accepted(s);
-	make_finding_id(path, our_state, their_state, id);
-	return string_array_contains(accepted, id);
 }
 
 /* Takes ownership of `finding`. */
 static void add_finding(struct report *r, struct finding *finding, const char *subject,
 			const json_t *ours, const json_t *theirs)
 {
-	make_finding_id(subject, ours, theirs, finding->id);
+	finding_make_id(subject, ours, theirs, finding->id);
 	finding->accepted = string_array_contains(r->accepted, finding->id) ||
 			    string_array_contains(r->accepted, finding->acceptance_id);
 	r->findings = check_alloc(reallocarray(r->findings, r->n + 1, sizeof(struct finding *)));
@@ -164,21 +95,6 @@ static json_t *finding_to_json(const struct finding *f)
 static const char *get_source_name(const struct standby *s)
 {
 	return s->source ?: "the owner";
-}
-
-bool standby_is_below_private_directory(const struct standby *s, const char *path)
-{
-	_cleanup_free_ char *above = check_alloc(strdup(path));
-
-	for (char *slash; (slash = strrchr(above, '/'));) {
-		struct entry entry;
-
-		*slash = '\0';
-		entry = entry_read_path(s, above, NULL);
-		if (strcmp(entry.user, "root") == 0 && !(entry.mode & (S_IXGRP | S_IXOTH)))
-			return true;
-	}
-	return false;
 }
 
 static struct finding *describe_difference(const struct standby *s, const struct entry *ours,
@@ -298,7 +214,8 @@ static void apply_divergence(const struct divergence *d, struct finding *finding
 static struct finding *add_content_finding(struct report *r, const struct divergence *d)
 {
 	const bool is_missing = d->theirs.flags & RECORD_UNAVAILABLE;
-	const struct entry theirs = is_missing ? (struct entry){0} : record_get_entry(&d->theirs);
+	const struct entry absent = {0};
+	const struct entry theirs = is_missing ? absent : record_get_entry(&d->theirs);
 	struct entry ours = record_get_entry(&d->ours);
 	json_auto_t *our_state = NULL, *their_state = entry_to_json(&theirs);
 	json_auto_t *sendable = json_string(d->ours.path);
@@ -567,7 +484,7 @@ static bool has_files_to_copy(const struct report *r)
 
 static struct report make_report(const struct standby *s, bool with_obstacles)
 {
-	struct report r = {.s = s, .accepted = load_accepted(s)};
+	struct report r = {.s = s, .accepted = findings_load_accepted(s)};
 	_cleanup_(manifest_free) struct manifest manifest = {0};
 	const struct timespec began = newer_read_file_clock();
 	json_auto_t *owner = NULL;
@@ -611,21 +528,6 @@ static struct report make_report(const struct standby *s, bool with_obstacles)
 		compare_packages(&r, manifest.packages, json_object_get(owner, "packages"));
 	compare_accounts(&r, json_object_get(owner, "accounts"));
 	return r;
-}
-
-json_t *standby_summarize(const char *text, size_t n)
-{
-	char more[32] = "", summary[PATH_MAX];
-	size_t room;
-
-	if (n > 1)
-		(void)snprintf(more, sizeof more, ", and %zu more", n - 1);
-	/* The end of a path says more than its beginning. */
-	room = EVENT_TEXT_SIZE - 1 - strlen(more);
-	while (*text == '/' && strlen(text) > room && strchr(text + 1, '/'))
-		text = strchr(text + 1, '/');
-	(void)snprintf(summary, sizeof summary, "%s%s", text, more);
-	return status_string_to_json(summary);
 }
 
 /* Of the unaccepted findings. */

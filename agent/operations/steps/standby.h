@@ -126,6 +126,10 @@ bool entry_admits_more(const struct entry *ours, const struct entry *theirs);
 bool entry_equal(const struct entry *a, const struct entry *b);
 /* Fails the step if a query for an account, begun with errno at 0, has had no answer. */
 void account_require_answer(const void *account);
+/* Returns {"uid", "gid"} of an account, which is empty if the account does not exist. */
+json_t *account_describe(const char *name);
+/* Returns whether only root can enter one of the directories above `path` on this node. */
+bool standby_is_below_private_directory(const struct standby *s, const char *path);
 /* Returns NULL for an absent entry. */
 json_t *entry_to_json(const struct entry *entry);
 
@@ -211,7 +215,7 @@ void generated_mark_files(const struct standby *s, const struct file_list *list)
 /* The step "find-setting". */
 json_t *setting_find_address(const struct standby *s, const json_t *input);
 
-/* ---- standby.c ---- */
+/* ---- findings.c ---- */
 
 enum finding_kind { FINDING_OBSTACLE, FINDING_DIFFERENCE, FINDING_NOTE, FINDING_RISK };
 enum action { ACTION_NONE, ACTION_ADD, ACTION_REMOVE, ACTION_REPLACE };
@@ -249,14 +253,22 @@ struct finding {
 /* The caller frees the finding. */
 struct finding *finding_new(enum finding_kind kind, const char *format, ...)
 	__attribute__((format(printf, 2, 3)));
-bool standby_has_step(const char *step);
-json_t *standby_run_step(const char *unit, const char *step, const json_t *parameters);
+/* `subject` says what was compared, without naming a node. */
+void finding_make_id(const char *subject, const json_t *ours, const json_t *theirs,
+		     char ret[static FINGERPRINT_SIZE]);
+/* Returns the IDs of the accepted findings. */
+json_t *findings_load_accepted(const struct standby *s);
+/* Adds the "ids" of the input to them. */
+void findings_accept(const struct standby *s, const json_t *input);
 /* Returns the first of `n` findings and their number, as a text that fits into an event. */
 json_t *standby_summarize(const char *text, size_t n);
 bool standby_is_accepted(const struct standby *s, const char *path, const struct entry *ours,
 			 const struct entry *theirs);
-/* Returns whether only root can enter one of the directories above `path` on this node. */
-bool standby_is_below_private_directory(const struct standby *s, const char *path);
+
+/* ---- standby.c ---- */
+
+bool standby_has_step(const char *step);
+json_t *standby_run_step(const char *unit, const char *step, const json_t *parameters);
 
 /* ---- trial.c ---- */
 
@@ -307,8 +319,6 @@ json_t *owner_fetch_description(const struct standby *s, const struct file_list 
 bool owner_look_up(const struct standby *s, const struct file_list *ours, struct file_list *theirs);
 /* The step with which the owner answers these two requests, in pages. */
 json_t *owner_describe(const struct standby *s, const json_t *input);
-/* Returns {"uid", "gid"} of an account, which is empty if the account does not exist. */
-json_t *account_describe(const char *name);
 /* Stores a fingerprint of a process's program and arguments. Returns false if it has none. */
 bool process_get_fingerprint(pid_t pid, char ret[static FINGERPRINT_SIZE]);
 

@@ -200,7 +200,8 @@ static json_t *find_check(const struct step_call *call)
 {
 	const struct check_request request = message_decode(check_request, call->input);
 	const struct profile profile = profile_find(call->unit, false);
-	const struct check_report report = application_find_check(call->unit, &profile, &request);
+	const struct check_report report =
+		application_find_check(call->unit, &profile, &request, setting_mentions_port);
 
 	return message_encode(check_report, &report);
 }
