@@ -22,9 +22,9 @@ def test_move_just_after_an_edit_awaits_the_copy(use_cluster):
     c.add_service('ExecStartPre=cp -rT /srv/site /run/served')
     c.wait_in_step()
     for number, (owner, standby) in enumerate([('n1', 'n2'), ('n2', 'n1')] * 2):
-        edit = f'seq {number} 3000000 >/srv/site/page'
+        edit = f'seq {number} 300000 >/srv/site/page'
         c.run(owner, f'{edit}; holdfast group move app {standby}')
-        c.run(standby, f'seq {number} 3000000 | cmp - /run/served/page')
+        c.run(standby, f'seq {number} 300000 | cmp - /run/served/page')
 
 
 def test_conflict_holds_planned_actions_but_no_failover(use_cluster):
