@@ -14,6 +14,7 @@
 #include "lib/util/utf8.h"
 
 #include <arpa/inet.h>
+#include <assert.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -48,6 +49,7 @@ node_mask standby_check_get_members(const struct daemon_context *ctx)
 {
 	struct core_self_info info;
 
+	assert(ctx->self < NODES_MAX);
 	core_get_self_info(ctx->core, clock_boottime(), &info);
 	return info.view.members | node_bit(ctx->self);
 }
